@@ -6,7 +6,7 @@ RUN go mod download
 COPY . .
 ARG VERSION
 RUN CGO_ENABLED=0 go build -trimpath -o /image/usr/bin/gdn \
-        -ldflags "-s -w -X $(go list -m)/cmd/gdn/internal/host.buildVersion=$VERSION" ./cmd/gdn && \
+        -ldflags "-s -w -X $(go list -m)/cmd/gdn/host.buildVersion=$VERSION" ./cmd/gdn && \
     install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt && \
     install -d -m 1777 /image/tmp && \
     install -d -m 700 /data/guardyn

@@ -12,17 +12,17 @@ NFPM             := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 override GOFLAGS := -trimpath $(filter-out -trimpath,$(or $(GOFLAGS),$(shell go env GOFLAGS)))
 export GOFLAGS
 
-CONSOLE  := ./cmd/gdn/internal/console
+CONSOLE  := ./cmd/gdn/console
 PROVIDER := terraform-provider-guardyn
 GOTEST   := go test -count=1 -parallel 8 -vet=off -timeout 15m
 
-# Runs the tests that internal/testing/testplan lists for a target.
+# Runs the tests that test/support/testplan lists for a target.
 SUITE := go run ./tools/ci --suite
 
 # Command prefixes: put temporary files in memory; start one database for the whole command.
-FAST_TMP      := TMPDIR="$$("$(CURDIR)/hack/tmpdir.sh")"
-WITH_POSTGRES := go run -tags integration ./internal/testing/testpg/with-postgres
-WITH_DYNAMO   := go run -tags integration ./internal/testing/testdynamo/with-dynamo
+FAST_TMP      := TMPDIR="$$("$(CURDIR)/tools/scripts/tmpdir.sh")"
+WITH_POSTGRES := go run -tags integration ./test/support/testpg/with-postgres
+WITH_DYNAMO   := go run -tags integration ./test/support/testdynamo/with-dynamo
 
 # Every target outside bin/ is a command.
 .PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
@@ -35,13 +35,13 @@ build: ## build bin/gdn
 	GOGC=$(or $(GOGC),400) go build -o bin/gdn ./cmd/gdn
 
 provider: ## build the Terraform provider into the mirror bin/terraform-mirror
-	VERSION='$(VERSION)' hack/provider.sh bin/terraform-mirror "$$(go env GOOS)/$$(go env GOARCH)"
+	VERSION='$(VERSION)' tools/scripts/provider.sh bin/terraform-mirror "$$(go env GOOS)/$$(go env GOARCH)"
 
 dist: ## build release archives and packages in dist/ (TARGETS="linux/amd64 ...", VERSION=v1.2.3)
-	NFPM='$(NFPM)' VERSION='$(VERSION)' hack/dist.sh $(TARGETS)
+	NFPM='$(NFPM)' VERSION='$(VERSION)' tools/scripts/dist.sh $(TARGETS)
 
 test-dist: ## serve a site from the deb, go install, the container image and the Helm chart
-	@hack/need.sh git kubernetes postgresql prometheus skopeo systemd-analyze
+	@tools/scripts/need.sh git kubernetes postgresql prometheus skopeo systemd-analyze
 	$(MAKE) dist TARGETS=linux/$$(go env GOARCH)
 	@$(SUITE) $@
 	GUARDYN_TEST_MIRROR="$(CURDIR)/dist/terraform-mirror" $(MAKE) test-provider
@@ -55,23 +55,23 @@ test-pods: ## follow the manual's Kubernetes chapter under a kubelet, in an emul
 	@TESTFLAGS="-v -timeout=3h $$TESTFLAGS" $(SUITE) $@
 
 test-newest-go: ## run the quick tests and those of the origin client with the newest Go (or GO_VERSION=1.27.0)
-	@hack/newest-go.sh $(SUITE) $@
+	@tools/scripts/newest-go.sh $(SUITE) $@
 
 test-provider: ## run all acceptance tests of the Terraform provider with OpenTofu
 	@$(SUITE) $@
 
 demo: build ## run a local fleet until Ctrl-C (CHECK=1: verify the output and exit)
-	@hack/need.sh curl dig
+	@tools/scripts/need.sh curl dig
 	@CHECK='$(CHECK)' examples/demo.sh bin/gdn
 
 demo-bridge: build ## run a three-member bridge until Ctrl-C (CHECK=1: verify the output and exit)
 	@CHECK='$(CHECK)' examples/demo-bridge.sh bin/gdn
 
-test: ## run the quick tests (PKG=./api: all tests of one package; COUNT=1: ignore cached results)
+test: ## run the quick tests (PKG=./edge/dns: all tests of one package; COUNT=1: ignore cached results)
 	@$(SUITE) $(if $(PKG),test-all,$@)
 ifndef PKG
 	@echo 'The quick tests passed. "make test-all" also tests the commands, console, API, control plane,'
-	@echo 'brokers and simulated fleets. For all tests of one package, run "make test PKG=./api".'
+	@echo 'brokers and simulated fleets. For all tests of one package, run "make test PKG=./edge/dns".'
 endif
 
 test-all: ## run all tests that need only Go
@@ -96,12 +96,12 @@ release-check: ## run every check that a release needs (STEPS="compat interop": 
 	@.ci/run --release $(STEPS)
 
 dependencies:
-	hack/need.sh gcc
-	hack/retry.sh go mod download
-	hack/retry.sh go -C $(PROVIDER) mod download
+	tools/scripts/need.sh gcc
+	tools/scripts/retry.sh go mod download
+	tools/scripts/retry.sh go -C $(PROVIDER) mod download
 
 compat-fixtures: ## regenerate the compatibility fixtures of the last release
-	@hack/need.sh git java npm postgresql tofu
+	@tools/scripts/need.sh git java npm postgresql tofu
 	$(WITH_POSTGRES) $(WITH_DYNAMO) $(GOTEST) -tags integration,fixtures -run TestGenerate ./test/compat
 
 interop: ## compare a node's answers to 5,000 DNS queries with those of Knot and NSD, and run update clients
@@ -115,7 +115,7 @@ fmt: bin/gofumpt
 	@bad=$$(bin/gofumpt -l . ); [ -z "$$bad" ] || { echo "not formatted (run bin/gofumpt -w):"; echo "$$bad"; exit 1; }
 
 lint: bin/staticcheck
-	@hack/lint.sh
+	@tools/scripts/lint.sh
 
 # The suites compile some tests only with the integration tag, so vet checks them without it.
 builds:
@@ -123,56 +123,56 @@ builds:
 	go vet ./...
 
 covered: ## check that tests cover every statement of the rollout protocol
-	@hack/covered.sh
+	@tools/scripts/covered.sh
 
 vuln: ## run govulncheck, or print a notice if its database is unreachable
-	@hack/vulnerabilities.sh '$(GOVULNCHECK)'
+	@tools/scripts/vulnerabilities.sh '$(GOVULNCHECK)'
 
 bench: ## benchmark snapshots, polling, DNS and the proxy, and print a table
-	@hack/bench.sh
+	@tools/scripts/bench.sh
 
 bench-peers: ## compare gdn with other servers (ONLY=dns,proxy,h2,cache,bridge,..., ROUNDS=5)
-	@hack/bench-peers.sh
+	@tools/scripts/bench-peers.sh
 
 drills: ## publish harmful and ordinary changes under traffic, and print the outcomes (ONLY=regexp)
 	@$(MAKE) --no-print-directory drills-simulated
-	@hack/drills.sh '$(ONLY)'
+	@tools/scripts/drills.sh '$(ONLY)'
 	@$(MAKE) --no-print-directory drills-undo
 
 drills-simulated: ## only the drills on simulated fleets (ONLY=regexp, STATES=neighbours,restart,idle, HARM="warn rollback")
 	failed=0; for harm in $(or $(HARM),warn rollback); do \
-		$(FAST_TMP) go test -C cmd/gdn/internal/fleettest/drill -vet=off -timeout 0 -run 'Drills/($(value ONLY))' \
+		$(FAST_TMP) go test -C test/fleettest/drill -vet=off -timeout 0 -run 'Drills/($(value ONLY))' \
 			-drills -drills.harm=$$harm $(if $(STATES),-drills.states=$(STATES)) $(DRILLS) || failed=1; \
 	done; exit $$failed
 
 drills-undo: ## time the undo of five mistakes under each fault (ONLY=regexp)
-	@hack/need.sh postgresql
+	@tools/scripts/need.sh postgresql
 	go test -C test/e2e -tags integration -vet=off -timeout 30m -run 'UndoDrills/($(value ONLY))' -drills
 
 drills-real: ## the same in front of six real applications, and Vite releases (ONLY=regexp, STATES=traffic,restart,idle)
-	@hack/need.sh django docker-registry gunicorn mariadb nginx npm php-apps php-fpm prometheus prometheus-web radicale
+	@tools/scripts/need.sh django docker-registry gunicorn mariadb nginx npm php-apps php-fpm prometheus prometheus-web radicale
 	$(FAST_TMP) go test -C test/realdrills -tags integration,realdrills -vet=off -timeout 0 \
 		-run 'RealDrills/($(value ONLY))' $(if $(STATES),-drills.states=$(STATES)) $(DRILLS)
 
 test-alerts: ## check the shipped alerts with promtool
-	@hack/need.sh prometheus-web
+	@tools/scripts/need.sh prometheus-web
 	"$${XDG_CACHE_HOME:-$$HOME/.cache}/guardyn/prometheus-web/usr/bin/promtool" test rules test/monitoring/alerts_test.yml
 
 soak: ## run the load, crash and randomised tests at full size (SOAK=10m for each timed test)
-	@hack/soak.sh $(or $(SOAK),10m)
+	@tools/scripts/soak.sh $(or $(SOAK),10m)
 
 sim: ## run SIM=1000000 schedules of the rollout barrier's simulator, resuming an interrupted run
-	@hack/sim.sh $(or $(SIM),1000000)
+	@tools/scripts/sim.sh $(or $(SIM),1000000)
 
 mutate: ## plant bugs and mutants in the rollout protocol, and report the share that its tests find
-	@go run hack/mutate/*.go -planted
-	@go run hack/mutate/*.go
+	@go run tools/mutate/*.go -planted
+	@go run tools/mutate/*.go
 
 bench-console: ## time the console's pages with 10,000 zones and 1,000 nodes
 	go test -run '^$$' -bench Pages -benchtime 10x $(CONSOLE)
 
 bench-provider: ## time OpenTofu's apply and refresh of 1,000 record sets
-	@hack/need.sh tofu
+	@tools/scripts/need.sh tofu
 	cd $(PROVIDER) && $(FAST_TMP) go test -tags integration -run '^$$' -bench . -benchtime 1x ./acceptance
 
 generate: bin/templ ## compile the console's templates
@@ -183,17 +183,17 @@ generated: bin/templ
 	bin/templ generate -check -path $(CONSOLE)
 
 screenshots: ## save every console page in bin/screenshots, and update the images in the README
-	@hack/need.sh chromium npm postgresql
+	@tools/scripts/need.sh chromium npm postgresql
 	GUARDYN_TEST_SCREENSHOTS="$(CURDIR)/bin/screenshots" go test -tags integration -count=1 -run Browser $(CONSOLE)
 	cp bin/screenshots/review-light-1440.png docs/images/review.png
 	cp bin/screenshots/rollout-dark-1440.png docs/images/rollout.png
 
 docs: ## regenerate the reference pages
-	@hack/docs.sh
+	@tools/scripts/docs.sh
 
 clean: ## remove build output
 	rm -rf bin dist
 
 bin/gofumpt bin/staticcheck bin/templ: bin/%: Makefile
-	hack/go-install.sh bin $(TOOL_$*)
+	tools/scripts/go-install.sh bin $(TOOL_$*)
 	@touch $@

@@ -1,4 +1,3 @@
-// Package api implements the control plane's HTTP API. It contains the request and response types,
-// a [Handler] backed by a controlplane.Plane, and a [NodeClient] for edge
-// nodes.
+// Package api is a node's side of the node protocol over HTTP. [NodeClient] is the source for
+// package node. Tools for users call package api/client instead.
 package api

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/protocol/archive"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 

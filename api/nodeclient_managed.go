@@ -5,9 +5,9 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/managed"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 )
 
 // PollManaged returns the unverified response to a poll for managed state. It truncates an oversized

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/internal/protocol/events"
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/protocol/events"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 )
 
 // ReportEvents sends the events and request counts since this node's previous report.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 )
 
 // ForwardUpdate passes a dynamic update to the control plane.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 )
 
 // Checker evaluates a change of a Runner's document by whether messages still flow. A cohort acts on its
@@ -12,7 +12,7 @@ import (
 type Checker interface {
 	// Check evaluates d before it runs. It may open temporary connections, but sends no messages. It
 	// leaves out what it has not found when ctx ends. The findings in accepted are not problems.
-	Check(ctx context.Context, d *document.Document, purpose Purpose, accepted consent.Set) Findings
+	Check(ctx context.Context, d *document.Document, purpose Purpose, accepted impact.Set) Findings
 
 	// Observed returns the findings since the latest swap. During a trial they have only notes,
 	// because Runner.Harm reports the problems.

@@ -14,12 +14,11 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
 	"github.com/guardyn-edge/guardyn/edge/function"
-	"github.com/guardyn-edge/guardyn/edge/internal/sites"
-	"github.com/guardyn-edge/guardyn/edge/internal/steering"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/ratelimit"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/edge/sites"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -231,7 +230,7 @@ func compileZone(c *rrset.Compiler, old *Zone, z *zone.Zone, v *View) (*Zone, er
 			return nil, err
 		}
 	}
-	out.Steering = steering.Compile(z, out.Records, out.Pools)
+	out.Steering = compileSteering(z, out.Records, out.Pools)
 	out.Sites, out.Cache = sites.Compile(z), cache.NewPolicy(z.CachePolicy)
 	if out.TrustedProxies, err = CompilePrefixes(z.Settings.TrustedProxies); err != nil {
 		return nil, fmt.Errorf("trusted_proxies: %w", err)

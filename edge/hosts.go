@@ -3,11 +3,11 @@ package edge
 import (
 	"errors"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
-	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/edge/sites"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/balancer"
 )
 
 // CompileHosts compiles only what determines which hosts z serves: its records, and the names and options of

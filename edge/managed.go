@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/rrset"
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
-	"github.com/guardyn-edge/guardyn/internal/protocol/reachcheck"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
+	"github.com/guardyn-edge/guardyn/protocol/reachcheck"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

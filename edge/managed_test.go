@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/internal/protocol/reachcheck"
+	"github.com/guardyn-edge/guardyn/protocol/reachcheck"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/internal/testing/wat"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/test/support/wat"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

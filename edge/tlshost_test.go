@@ -15,8 +15,8 @@ import (
 	"filippo.io/age/armor"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -4,9 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/steering"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 )
 
 // viewUpdates caches a view with the dynamic updates that its snapshot lacks.
@@ -94,7 +93,7 @@ func (z *Zone) withEntries(s *zonedns.Served, entries zonedns.Entries) *Zone {
 		return z
 	}
 	updated := &Zone{
-		Config: z.Config, Records: records, Pools: z.Pools, Steering: steering.Compile(config, records, z.Pools),
+		Config: z.Config, Records: records, Pools: z.Pools, Steering: compileSteering(config, records, z.Pools),
 		TLS: z.TLS, apex: z.apex, owners: z.owners,
 	}
 	z.updates.Store(&zoneUpdates{log, len(entries), overlay, updated})

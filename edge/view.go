@@ -9,14 +9,13 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
 	"github.com/guardyn-edge/guardyn/edge/function"
-	"github.com/guardyn-edge/guardyn/edge/internal/sites"
-	"github.com/guardyn-edge/guardyn/edge/internal/steering"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/ratelimit"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/edge/rules"
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/edge/sites"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -137,7 +136,7 @@ type Zone struct {
 	// Sites holds the options of the load balancers, for this module's proxy. It is nil if there are none.
 	Sites *sites.Set
 	// Steering holds the DNS-only load balancers, for this module's DNS server. It is nil if there are none.
-	Steering *steering.Set
+	Steering *steeringSet
 	// TrustedProxies holds the trusted_proxies prefixes. It is nil if the setting is empty.
 	TrustedProxies *bart.Lite
 	// Cache is the cache policy before rules are applied, or nil if caching is disabled.

@@ -11,14 +11,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
+	"github.com/guardyn-edge/guardyn/test/support/testbuild"
 )
 
 // TestIntegrationDemo runs what make demo and make demo-bridge with CHECK=1 run, with a gdn built from this tree.
 func TestIntegrationDemo(t *testing.T) {
 	for _, tool := range []string{"curl", "dig"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Fatalf("%v: hack/need.sh %s installs it", err, tool)
+			t.Fatalf("%v: tools/scripts/need.sh %s installs it", err, tool)
 		}
 	}
 	gdn := filepath.Join(t.TempDir(), "gdn")

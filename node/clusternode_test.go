@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
 	"github.com/guardyn-edge/guardyn/node"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/node/internal/edits"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"

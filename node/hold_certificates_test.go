@@ -8,10 +8,10 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/node"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

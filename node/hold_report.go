@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 

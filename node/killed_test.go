@@ -19,11 +19,11 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/node"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // A node that is killed runs in a process of its own, with its disk, and reaches the cluster of the test over HTTP: the

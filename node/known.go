@@ -6,7 +6,7 @@ import (
 
 	"github.com/zeebo/blake3"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )

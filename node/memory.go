@@ -3,7 +3,7 @@ package node
 import (
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/footprint"
+	"github.com/guardyn-edge/guardyn/protocol/footprint"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )

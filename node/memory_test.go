@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/footprint"
 	"github.com/guardyn-edge/guardyn/node"
+	"github.com/guardyn-edge/guardyn/protocol/footprint"
 )
 
 func TestSnapshotBeyondMemoryIsRejected(t *testing.T) {

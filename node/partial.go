@@ -3,7 +3,7 @@ package node
 import (
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 )
 
 // Partial is a Prepared that may lack some TLS hosts. The agent serves it and reports the hosts,

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/idle"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 )
 
 // RolloutConfig configures a node's participation in coordinated rollouts. Store and Source are

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 )
 
 // TestGoingBackIsReported: what a node serves after a trial it says, though there is nothing new to poll for.

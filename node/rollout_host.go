@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )

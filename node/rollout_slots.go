@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 )
 
 var errChanged = errors.New("the served configuration has changed since the rollout was prepared")

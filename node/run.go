@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
-	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/protocol/archive"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 

@@ -1,4 +1,4 @@
-# Used by hack/dist.sh. Source paths are relative to the directory that it stages.
+# Used by tools/scripts/dist.sh. Source paths are relative to the directory that it stages.
 name: guardyn
 version: ${VERSION}
 arch: ${ARCH}

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/config/recordlint"
-	"github.com/guardyn-edge/guardyn/internal/config/zonelookup"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/lint"
+	"github.com/guardyn-edge/guardyn/zone/zonelookup"
 )
 
 // Input is the configuration that Build validates, and the context it needs.
@@ -167,10 +167,10 @@ type judge struct {
 	out    *cachedZone
 
 	usedLists, usedPools map[string]bool
-	names                *zonelookup.Index  // see index
-	lint                 *recordlint.Zone   // see linter
-	redirecting          map[zone.Name]bool // see redirectsToSite
-	mistakes             map[string]int     // counts by code
+	names                *zonelookup.Index   // see index
+	lint                 *lint.RecordContext // see linter
+	redirecting          map[zone.Name]bool  // see redirectsToSite
+	mistakes             map[string]int      // counts by code
 }
 
 func (j *judge) problem(object, code, format string, args ...any) {

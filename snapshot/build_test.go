@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

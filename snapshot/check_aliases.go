@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/config/recordlint"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/lint"
 )
 
 // maxAliasTargets limits the distinct targets of a zone's flattened aliases, which nodes may have to
@@ -81,10 +81,10 @@ func (j *judge) aliasTarget(alias *zone.Record) {
 		j.problem(j.label(alias), "alias_loop", aliasLoops, alias.Content, maxChain)
 	case dangling.IsZero():
 		j.out.unchecked = append(j.out.unchecked, alias)
-		j.warnOfTarget(alias, recordlint.Finding{})
+		j.warnOfTarget(alias, lint.RecordFinding{})
 	default:
 		address, record := wantedAddress(alias)
-		j.warnOfTarget(alias, recordlint.Finding{Code: codeAliasDangling, Message: "the alias leads to " + dangling.String() +
+		j.warnOfTarget(alias, lint.RecordFinding{Code: codeAliasDangling, Message: "the alias leads to " + dangling.String() +
 			", which has no " + address + " in this zone; add " + record + " there, or correct the target"})
 	}
 }

@@ -7,9 +7,9 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/config/zonelookup"
 	"github.com/guardyn-edge/guardyn/internal/syntax/svcb"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/zonelookup"
 )
 
 const codeBindingProxied = "binding_proxied"

@@ -1,9 +1,9 @@
 package snapshot
 
 import (
-	"github.com/guardyn-edge/guardyn/internal/config/mailpolicy"
-	"github.com/guardyn-edge/guardyn/internal/config/recordlint"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/lint"
+	"github.com/guardyn-edge/guardyn/zone/mailpolicy"
 )
 
 // mailPolicies warns of SPF, DKIM and DMARC records that receivers cannot use. rs holds all the
@@ -23,7 +23,7 @@ func (j *judge) mailPolicies(rs []zone.Record) {
 		case fault == nil:
 		case fault.Severity == mailpolicy.MissingTarget:
 			j.warn(j.label(r), "spf_target_missing", "the %s is invalid: %s", policy, fault)
-		case recordlint.Text(*r).Code != "": // that warning names the character at fault
+		case lint.Text(*r).Code != "": // that warning names the character at fault
 		case fault.Severity == mailpolicy.Ignored:
 			j.warn(j.label(r), "mail_policy_invalid", "receivers ignore a part of the %s: %s", policy, fault)
 		default:

@@ -6,9 +6,9 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/config/balancer"
-	"github.com/guardyn-edge/guardyn/internal/config/recordlint"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/balancer"
+	"github.com/guardyn-edge/guardyn/zone/lint"
 )
 
 // maxMistakes limits a zone's warnings of each code in this file. One more says that the rest are
@@ -18,9 +18,9 @@ const maxMistakes = 100
 // proxiedTTL is the TTL in seconds with which nodes serve a proxied name.
 const proxiedTTL = 300
 
-func (j *judge) linter() *recordlint.Zone {
+func (j *judge) linter() *lint.RecordContext {
 	if j.lint == nil {
-		j.lint = &recordlint.Zone{
+		j.lint = &lint.RecordContext{
 			Apex:       j.z.Name,
 			IsTopLevel: j.in.IsTopLevel,
 			Exists:     func(n zone.Name) bool { return j.index().Exact(n) != nil || j.index().Exists(n) },
@@ -35,7 +35,7 @@ func (j *judge) linter() *recordlint.Zone {
 }
 
 // mistake warns of a finding about r, unless it repeats the previous warning or exceeds the limit.
-func (j *judge) mistake(r *zone.Record, f recordlint.Finding) {
+func (j *judge) mistake(r *zone.Record, f lint.RecordFinding) {
 	if f.Code == "" || j.mistakes[f.Code] > maxMistakes {
 		return
 	}
@@ -57,18 +57,18 @@ func (j *judge) likelyMistakes(rs []zone.Record) {
 	j.mistake(&rs[0], j.linter().Name(rs[0].Name))
 	for i := range rs {
 		r := &rs[i]
-		j.mistake(r, recordlint.Text(*r))
+		j.mistake(r, lint.Text(*r))
 		// Other checks report the missing targets of hosts, aliases and origins.
 		if !namesHost(r.Type) && !r.Flattened(j.z.Name) {
-			if f := j.linter().Target(*r); !r.Proxied || f.Code != recordlint.CodeTargetMissing {
+			if f := j.linter().Target(*r); !r.Proxied || f.Code != lint.CodeTargetMissing {
 				j.mistake(r, f)
 			}
 		}
-		if s := recordlint.ServiceOf(*r, j.z.Name); s != nil && !j.replacesService(r, s) {
-			j.mistake(r, recordlint.Finding{Code: recordlint.CodeProviderService, Message: s.Message()})
+		if s := lint.ServiceOf(*r, j.z.Name); s != nil && !j.replacesService(r, s) {
+			j.mistake(r, lint.RecordFinding{Code: lint.CodeProviderService, Message: s.Message()})
 		}
 		if r.Proxied && r.EffectiveTTL() < proxiedTTL {
-			j.mistake(r, recordlint.Finding{Code: "ttl_proxied", Message: "a proxied name is always served with a TTL of 300, " +
+			j.mistake(r, lint.RecordFinding{Code: "ttl_proxied", Message: "a proxied name is always served with a TTL of 300, " +
 				"so the record's lower TTL has no effect; set it to auto"})
 		}
 	}
@@ -79,7 +79,7 @@ func namesHost(t zone.RRType) bool { return t == zone.TypeNS || t == zone.TypeMX
 
 // warnOfTarget gives one warning for the target of r. dangling is empty if the target has an
 // address. Otherwise the warning has its code, and the most precise message.
-func (j *judge) warnOfTarget(r *zone.Record, dangling recordlint.Finding) {
+func (j *judge) warnOfTarget(r *zone.Record, dangling lint.RecordFinding) {
 	f := j.linter().Target(*r)
 	switch {
 	case dangling.Code == "":
@@ -92,7 +92,7 @@ func (j *judge) warnOfTarget(r *zone.Record, dangling recordlint.Finding) {
 }
 
 // replacesService reports whether the zone can serve a proxied name without the provider's service.
-func (j *judge) replacesService(r *zone.Record, s *recordlint.Service) bool {
+func (j *judge) replacesService(r *zone.Record, s *lint.Service) bool {
 	if !r.Proxied {
 		return false
 	}
@@ -127,7 +127,7 @@ func (j *judge) answerSize(set []zone.Record) {
 		}
 	}
 	if room < 0 {
-		j.mistake(&set[0], recordlint.Finding{Code: "answer_too_large", Message: "the records of this name and type do not fit in " +
+		j.mistake(&set[0], lint.RecordFinding{Code: "answer_too_large", Message: "the records of this name and type do not fit in " +
 			"a DNS message of 65,535 bytes, so clients get no answer even over TCP; remove some, or spread them over several names"})
 	}
 }

@@ -6,15 +6,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/config/recordcheck"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/lint"
 )
 
 // warningsOf builds valid zones, and lists the objects and codes of their warnings.
 func warningsOf(t *testing.T, zones ...snapshot.ZoneInput) string {
 	t.Helper()
-	_, warnings, err := snapshot.Build(snapshot.Input{Zones: zones, IsTopLevel: recordcheck.IsTopLevel}, snapshot.Meta{})
+	_, warnings, err := snapshot.Build(snapshot.Input{Zones: zones, IsTopLevel: lint.IsTopLevel}, snapshot.Meta{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,10 +5,10 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/sys/originguard"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/balancer"
 )
 
 // pools checks that each pool has an enabled origin and that no origin has a forbidden IP address.

@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/balancer"
-	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/balancer"
+	"github.com/guardyn-edge/guardyn/zone/filepaths"
 )
 
 // siteProtocols checks that a site reaches PHP-FPM exactly where it has a PHP application.

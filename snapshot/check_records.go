@@ -5,12 +5,12 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/balancer"
-	"github.com/guardyn-edge/guardyn/internal/config/recordlint"
-	"github.com/guardyn-edge/guardyn/internal/config/zonelookup"
 	"github.com/guardyn-edge/guardyn/internal/sys/originguard"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/balancer"
+	"github.com/guardyn-edge/guardyn/zone/lint"
+	"github.com/guardyn-edge/guardyn/zone/zonelookup"
 )
 
 const maxChain = zonelookup.MaxChain
@@ -146,7 +146,7 @@ func (j *judge) proxied(r *zone.Record) {
 		if err == nil {
 			err = originguard.Check(addr, j.in.AllowedOrigins)
 		}
-		if s := recordlint.ServiceOf(*r, j.z.Name); err != nil && s != nil {
+		if s := lint.ServiceOf(*r, j.z.Name); err != nil && s != nil {
 			j.problem(j.label(r), "origin_refused", "the placeholder %s cannot be an origin; use the origin's address, add a site, "+
 				"or use an A record of 192.0.2.1 if rules respond to every request", r.Content)
 		} else if err != nil {

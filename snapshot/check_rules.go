@@ -7,10 +7,10 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/internal/config/rulecheck"
 	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/lint"
 )
 
 // expressions caches type-check results across zones for the duration of one build.
@@ -55,7 +55,7 @@ func (j *judge) rules() {
 		}
 	}
 	if len(j.z.Rulesets) > 0 {
-		for _, f := range rulecheck.Check(j.source, j.exprs.check) {
+		for _, f := range lint.Rules(j.source, j.exprs.check) {
 			warning := j.out.about(f.Object(), f.Code, "%s", f.Message)
 			warning.Cause = f.Cause
 			j.out.warnings = append(j.out.warnings, warning)

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/balancer"
 )
 
 // siteOptions warns about maintenance, and about the options of a load balancer that cannot take effect.

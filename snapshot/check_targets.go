@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/config/balancer"
-	"github.com/guardyn-edge/guardyn/internal/config/recordlint"
-	"github.com/guardyn-edge/guardyn/internal/config/zonelookup"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/balancer"
+	"github.com/guardyn-edge/guardyn/zone/lint"
+	"github.com/guardyn-edge/guardyn/zone/zonelookup"
 )
 
 func isProxied(r zone.Record) bool { return r.Proxied }
@@ -19,9 +19,9 @@ func (j *judge) targetAddress(r *zone.Record) {
 	if !t.Under(j.z.Name) {
 		return
 	}
-	var dangling recordlint.Finding
+	var dangling lint.RecordFinding
 	if !j.index().Delegated(t) && !j.index().Renamed(t) && !slices.ContainsFunc(j.index().Lookup(t), givesAddress) {
-		dangling = recordlint.Finding{Code: "target_dangling", Message: "the target " + t.String() +
+		dangling = lint.RecordFinding{Code: "target_dangling", Message: "the target " + t.String() +
 			" has no address in this zone; add an A or AAAA record there, or correct the target"}
 	}
 	j.warnOfTarget(r, dangling)

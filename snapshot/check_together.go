@@ -1,8 +1,8 @@
 package snapshot
 
 import (
-	"github.com/guardyn-edge/guardyn/internal/config/zonelookup"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/zonelookup"
 )
 
 // checkTogether checks for conflicts between zones, which must be sorted by ID. A conflict is

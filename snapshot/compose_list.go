@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/deep"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/deep"
 )
 
 func idOf(z *zone.Zone) zone.ID {

@@ -5,9 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/config/outline"
-	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/zonediff"
 )
 
 // Diff returns the plan for moving from old, which may be nil, to new. The plan is empty only if
@@ -85,7 +84,7 @@ func DiffZones(old, new *Snapshot, ids []zone.ID) *Plan {
 type zoneDiff struct {
 	ZoneChange
 	old, new *zone.Zone
-	sites    *outline.Sites
+	sites    *zonediff.Sites
 	site     string // the one that the current object belongs to, if any
 	names    *servedNames
 	lost     int // records
@@ -103,7 +102,7 @@ func diffZone(old, new *zone.Zone) ZoneChange {
 		count += len(edits)
 	}
 	d.Lines = slices.Grow(d.Lines, count)
-	d.sites = outline.SitesOf(new.Name, objects, func() outline.Prefixes { return outline.PrefixesIn(old, new) })
+	d.sites = zonediff.SitesOf(new.Name, objects, func() zonediff.Prefixes { return zonediff.PrefixesIn(old, new) })
 	for _, edits := range objects {
 		d.site = d.sites.HostOf(edits)
 		d.object(edits)

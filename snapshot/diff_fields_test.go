@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/everyfield"
+	"github.com/guardyn-edge/guardyn/test/support/everyfield"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/config/pair"
-	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/pair"
+	"github.com/guardyn-edge/guardyn/zone/zonediff"
 )
 
 // The hash of a plan covers the Text of its marked lines. Scripts, reviews and queued applies hold such

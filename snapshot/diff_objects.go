@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/zonediff"
 )
 
 // object adds the lines for the edits of one object.

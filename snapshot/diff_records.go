@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/guardyn-edge/guardyn/internal/config/mailpolicy"
-	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/mailpolicy"
+	"github.com/guardyn-edge/guardyn/zone/zonediff"
 )
 
 // The plan warns if a zone loses more than massLossPercent of its records and more than

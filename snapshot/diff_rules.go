@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/zonediff"
 )
 
 // sortRulesets puts the edited rulesets, which are adjacent, in the order in which their phases run.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/config/balancer"
-	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/balancer"
+	"github.com/guardyn-edge/guardyn/zone/zonediff"
 )
 
 // choosesPool reports whether p is about how a load balancer chooses between its pools.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

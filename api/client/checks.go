@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 )
 
 type (

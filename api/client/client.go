@@ -18,9 +18,9 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/syntax/gateway"
 	"github.com/guardyn-edge/guardyn/internal/syntax/knownfields"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 )
 
 // maxProblem is the largest error response that a Client reads, in bytes.

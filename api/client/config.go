@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 )
 
 // Whoami returns the user, workspace and role of the client's token.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 )
 
 // ZoneEndpoints describes where a zone's name servers and address records must point.

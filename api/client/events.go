@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/events"
+	"github.com/guardyn-edge/guardyn/protocol/events"
 )
 
 type (

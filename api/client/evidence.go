@@ -4,9 +4,9 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/verdict"
 )
 
 type (

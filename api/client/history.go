@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 )
 
 // addTo adds s, which may be nil, to a query. An empty scope is sent too, so that the control plane

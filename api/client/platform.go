@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 )
 
 // AdminPublish says whether a workspace's admins may publish its zones.

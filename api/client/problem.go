@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 )
 
 // Problem is one entry in [Error.Errors].

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 )
 
 // RecordSet holds all the records of one name and type. A nil TTL or Proxied keeps the saved value.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 )
 
 // CurrentRollout can be passed as a rollout ID to select the newest rollout.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/internal/config/ruletest"
+	"github.com/guardyn-edge/guardyn/zone/ruletest"
 )
 
 type (

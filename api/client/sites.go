@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
+	"github.com/guardyn-edge/guardyn/zone/site"
 )
 
 type (

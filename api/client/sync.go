@@ -6,7 +6,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 

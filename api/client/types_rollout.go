@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/safeguard/policy"
 	"github.com/guardyn-edge/guardyn/internal/text/duration"
+	"github.com/guardyn-edge/guardyn/protocol/policy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/dynamo"
 	"github.com/guardyn-edge/guardyn/bridge/source/dynamosource"
-	"github.com/guardyn-edge/guardyn/internal/testing/testdynamo"
+	"github.com/guardyn-edge/guardyn/test/support/testdynamo"
 )
 
 // iamActions returns the permissions that a request needs. IAM authorises a transaction by its

@@ -15,7 +15,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/dynamo"
-	"github.com/guardyn-edge/guardyn/internal/testing/testdynamo"
+	"github.com/guardyn-edge/guardyn/test/support/testdynamo"
 )
 
 func TestIntegrationCreateTable(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier/barriertest"
 	"github.com/guardyn-edge/guardyn/barrier/memory"
-	"github.com/guardyn-edge/guardyn/internal/testing/testclock"
+	"github.com/guardyn-edge/guardyn/test/support/testclock"
 )
 
 func TestConformance(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier/barriertest"
 	"github.com/guardyn-edge/guardyn/barrier/memory"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
-	"github.com/guardyn-edge/guardyn/internal/testing/testclock"
+	"github.com/guardyn-edge/guardyn/test/support/testclock"
 )
 
 // The suite runs over a real server, each call with the credentials that may make it and no others.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
-	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
+	"github.com/guardyn-edge/guardyn/test/support/memnet"
 )
 
 const prefix = "/v1/barrier/edge"

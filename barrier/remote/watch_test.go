@@ -18,7 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/memory"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // watch polls once, as p, and returns the status and what to have seen next.

@@ -5,7 +5,7 @@ import (
 	"runtime/debug"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testseeds"
+	"github.com/guardyn-edge/guardyn/test/support/testseeds"
 )
 
 // A world is small and gone in a moment: collecting less often halves the time that a million of them take.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/testing/testseeds"
+	"github.com/guardyn-edge/guardyn/test/support/testseeds"
 )
 
 var realCount = flag.Int("sim.real", 150, "how many schedules TestRealDrivers runs")

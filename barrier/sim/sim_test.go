@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testseeds"
+	"github.com/guardyn-edge/guardyn/test/support/testseeds"
 )
 
 var (

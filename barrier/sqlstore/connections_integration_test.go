@@ -15,8 +15,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 func TestIntegrationThirtyProcessesFitTheDefaultLimit(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier/barriertest"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/internal/testing/suite"
-	"github.com/guardyn-edge/guardyn/internal/testing/testclock"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/suite"
+	"github.com/guardyn-edge/guardyn/test/support/testclock"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 // databases holds the database of the current suite.

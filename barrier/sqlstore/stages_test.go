@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/barriertest"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/internal/testing/testclock"
+	"github.com/guardyn-edge/guardyn/test/support/testclock"
 )
 
 func TestStages(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/host"
 	"github.com/guardyn-edge/guardyn/bridge/source/filesource"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // still is a data path that runs what it is told.

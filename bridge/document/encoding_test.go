@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/internal/testing/testtext"
+	"github.com/guardyn-edge/guardyn/test/support/testtext"
 )
 
 func TestEncodingDoesNotChangeDigest(t *testing.T) {

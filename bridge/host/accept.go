@@ -6,7 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
@@ -15,14 +15,14 @@ import (
 const acceptsMark = " accepts "
 
 // splitProposer returns the two parts of a rollout's Proposer.
-func splitProposer(proposer string) (member string, accepted consent.Set) {
+func splitProposer(proposer string) (member string, accepted impact.Set) {
 	member, findings, _ := strings.Cut(proposer, acceptsMark)
-	return member, consent.Set(findings)
+	return member, impact.Set(findings)
 }
 
 // rollOutAccepted saves body in place of version replaced, and sets the version of d, its parsed form. It
 // proposes d first, because another member that found it in a shared source would do so without the consent.
-func (h *Host) rollOutAccepted(ctx context.Context, body []byte, d *document.Document, replaced uint64, accepted consent.Set) error {
+func (h *Host) rollOutAccepted(ctx context.Context, body []byte, d *document.Document, replaced uint64, accepted impact.Set) error {
 	s, err := h.readUndoState(ctx)
 	if err != nil {
 		return err

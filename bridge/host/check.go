@@ -7,7 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 )
 
 // adviceTimeout limits a check that only warns, because a plan or a change waits for it.
@@ -20,7 +20,7 @@ type checked struct {
 }
 
 // check evaluates d, and keeps the findings of a change for its Outcome and for Status.
-func (h *Host) check(ctx context.Context, d *document.Document, purpose bridge.Purpose, accepted consent.Set) bridge.Findings {
+func (h *Host) check(ctx context.Context, d *document.Document, purpose bridge.Purpose, accepted impact.Set) bridge.Findings {
 	if h.cfg.Checker == nil {
 		return bridge.Findings{}
 	}

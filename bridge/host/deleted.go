@@ -8,8 +8,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/statefile"
 	"github.com/guardyn-edge/guardyn/bridge/source"
+	"github.com/guardyn-edge/guardyn/bridge/statefile"
 )
 
 // A deleted document is still the cohort's committed one, which the next rollout starts from and

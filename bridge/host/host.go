@@ -13,8 +13,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/statefile"
 	"github.com/guardyn-edge/guardyn/bridge/source"
+	"github.com/guardyn-edge/guardyn/bridge/statefile"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 

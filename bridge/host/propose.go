@@ -8,7 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
@@ -86,7 +86,7 @@ func (c considered) explain(ended *barrier.Outcome) string {
 	if p.undo {
 		return ended.Reason + ": to retry, run gdn bridge undo again"
 	}
-	if len(consent.Offered(ended.Reason)) > 0 { // the reason has the advice
+	if len(impact.Offered(ended.Reason)) > 0 { // the reason has the advice
 		return ended.Reason + "; to drop it, run gdn bridge undo"
 	}
 	return ended.Reason + ": to retry, save it again as a new version; to drop it, run gdn bridge undo"

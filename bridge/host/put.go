@@ -8,7 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 )
 
 // Outcome is the latest known result of saving a document.
@@ -73,7 +73,7 @@ func (h *Host) Put(ctx context.Context, body []byte, o PutOptions) (Outcome, err
 	if err != nil {
 		return Outcome{}, err
 	}
-	accepted, err := consent.NewSet(d, o.Accept.Values())
+	accepted, err := impact.NewSet(d, o.Accept.Values())
 	if err != nil {
 		return Outcome{}, &RefusedError{Reason: err.Error()}
 	}

@@ -5,8 +5,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/readahead"
-	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
 )
 
 // explainRevert returns the causes for which the trial of d was reverted, and then one remedy.
@@ -28,14 +27,14 @@ func explainRevert(d *document.Document, reason string, undo bool) string {
 // broker, or "". The rate of messages cannot narrow that down, because a full window hides it.
 func sourceThatMayOverflow(d *document.Document) string {
 	for _, s := range d.Sessions {
-		if s.Kind != document.MQTT || s.QueueLimit >= readahead.Window {
+		if s.Kind != document.MQTT || s.QueueLimit >= document.ReadAheadWindow {
 			continue
 		}
 		reading := slices.DeleteFunc(slices.Clone(d.Routes), func(r document.Route) bool { return r.From.Session != s.ID })
 		isTarget := func() bool {
 			return slices.ContainsFunc(d.Routes, func(r document.Route) bool { return r.To.Session == s.ID })
 		}
-		if len(reading) > 0 && !readahead.Applies(s, reading, isTarget) {
+		if len(reading) > 0 && !document.ReadsAhead(s, reading, isTarget) {
 			return s.ID
 		}
 	}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/statefile"
 	"github.com/guardyn-edge/guardyn/bridge/source"
+	"github.com/guardyn-edge/guardyn/bridge/statefile"
 )
 
 // revisions holds the last two documents that became final on this member.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/related"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 )
 
 // failureGrace is how long a changed session or a new subscription may keep failing for a reason that
@@ -47,7 +47,7 @@ type findings struct {
 
 // evaluate sorts the sessions of the trial's document by what their state says about the change.
 func (s *scope) evaluate(trial *document.Document, sessions []bridge.SessionStatus, now time.Time) (f findings) {
-	concerned := related.Sessions(s.doc, trial)
+	concerned := impact.RelatedSessions(s.doc, trial)
 	for _, x := range sessions {
 		is, stays := trial.Session(x.ID)
 		if !stays {

@@ -7,7 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
@@ -132,7 +132,7 @@ func (h *Host) Status() Status {
 				nothingCommitted, s.Rollout.Confirmed)
 		}
 		s.Degraded = append(s.Degraded, s.Rollout.degraded()...)
-		s.Acceptable = consent.Offered(s.Source.Reason)
+		s.Acceptable = impact.Offered(s.Source.Reason)
 		h.watched.progress().addTo(&s)
 	}
 	r := h.cfg.Runner.Status()

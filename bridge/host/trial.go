@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
+	"github.com/guardyn-edge/guardyn/bridge/letters"
 )
 
 // trialHost implements barrier.Host for a cohort. It also wraps the member's barrier.Slots, because the

@@ -11,8 +11,8 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 	packets311 "github.com/eclipse/paho.mqtt.golang/packets"
 
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/denial"
 )
 
 // handshake connects to the current address. A broker refuses a will that exceeds its limits before
@@ -84,7 +84,7 @@ func (s *Session) introduce(l *link) (packet, error) {
 		return packet{}, fmt.Errorf("read CONNACK from the broker: %w", err)
 	case first[0] != connack<<4 && first[0] != disconnect<<4:
 		start, _ := l.r.Peek(min(l.r.Buffered(), 16))
-		return packet{}, denial.Mark(fmt.Errorf("the response is not MQTT: it begins with %q: check the URL's scheme and port", start))
+		return packet{}, clientconn.MarkDenied(fmt.Errorf("the response is not MQTT: it begins with %q: check the URL's scheme and port", start))
 	}
 	ack, err := s.codec.read(l.r, s.cfg.Now)
 	switch {
@@ -93,11 +93,11 @@ func (s *Session) introduce(l *link) (packet, error) {
 	case ack.kind != connack:
 		return ack, fmt.Errorf("%w: the first packet is not CONNACK", errMalformed)
 	case ack.reason == packets.ConnackUnsupportedProtocolVersion && !l.old:
-		return ack, denial.Mark(errors.New(`the broker does not support MQTT 5: set protocol: "3.1.1"`))
+		return ack, clientconn.MarkDenied(errors.New(`the broker does not support MQTT 5: set protocol: "3.1.1"`))
 	case ack.reason != 0:
 		err := fmt.Errorf("the broker refused the connection: %s", s.codec.why(ack.kind, ack.reason, ack.text))
 		if deniesClient(ack.reason) {
-			err = denial.Mark(err)
+			err = clientconn.MarkDenied(err)
 		}
 		return ack, err
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/guardyn-edge/guardyn/bridge/internal/progress"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/internal/sys/socket"
 )
 
@@ -25,13 +25,13 @@ type dialer struct {
 func (d dialer) dial(ctx context.Context) (net.Conn, error) {
 	switch d.url.Scheme {
 	case "mqtt":
-		c, err := progress.Dialer(0).DialContext(ctx, "tcp", d.url.Host)
+		c, err := clientconn.Dialer(0).DialContext(ctx, "tcp", d.url.Host)
 		if err != nil {
 			return nil, err
 		}
 		return socket.Direct(c), nil
 	case "mqtts":
-		c, err := (&tls.Dialer{NetDialer: progress.Dialer(0), Config: d.tls}).DialContext(ctx, "tcp", d.url.Host)
+		c, err := (&tls.Dialer{NetDialer: clientconn.Dialer(0), Config: d.tls}).DialContext(ctx, "tcp", d.url.Host)
 		if err != nil {
 			return nil, err
 		}
@@ -45,7 +45,7 @@ func (d dialer) dial(ctx context.Context) (net.Conn, error) {
 // webSocket dials MQTT over WebSocket (MQTT 5.0 §6).
 func (d dialer) webSocket(ctx context.Context) (net.Conn, error) {
 	transport := &http.Transport{
-		TLSClientConfig: d.tls, DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment, DialContext: progress.Dialer(0).DialContext,
+		TLSClientConfig: d.tls, DisableKeepAlives: true, Proxy: http.ProxyFromEnvironment, DialContext: clientconn.Dialer(0).DialContext,
 	}
 	u := *d.url
 	if u.Path == "" {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
+	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
 // A long queue only suggests a loss, because the broker's limit may be higher. Mosquitto counts the
@@ -99,7 +99,7 @@ func (r *dropRecord) update(now statistics) (dropped uint64, since time.Time) {
 
 // reportOverflow degrades the session, and has the retained values restored. mu is held.
 func (s *Session) reportOverflow(began time.Time, cause string) {
-	detail := fmt.Sprintf("messages may have been lost %s: %s", loss.Period(began, time.Now()), cause)
+	detail := fmt.Sprintf("messages may have been lost %s: %s", session.LossPeriod(began, time.Now()), cause)
 	s.overflows++
 	s.drops.Report, s.drops.ReportedAt = detail, s.cfg.Now()
 	if s.loss.Note(s.cfg.Now(), detail) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 
-	"github.com/guardyn-edge/guardyn/bridge/internal/retry"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
@@ -92,7 +92,7 @@ func (out *outbox) preserveOrder(rejected *outgoing) {
 	for _, o := range slices.Concat(out.sent, out.queue) {
 		if !o.finished && o.Topic == rejected.Topic {
 			n++
-			o.serial = o.serial || n <= retry.MaxSerial
+			o.serial = o.serial || n <= clientconn.MaxSerial
 			o.repeat = o.repeat || o.flying && o.Retain && rejected.Retain && o.seq > rejected.seq
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/progress"
 )
 
 // Packet types used outside the codecs.
@@ -38,7 +38,7 @@ const (
 
 // link is one connection to the broker. Session.mu guards buf. Call signal after writing to it.
 type link struct {
-	nc   *progress.Conn
+	nc   *clientconn.Conn
 	r    *bufio.Reader
 	buf  bytes.Buffer // pending output
 	wake chan struct{}
@@ -80,7 +80,7 @@ type link struct {
 }
 
 func newLink(nc net.Conn, window int, keepAlive time.Duration) *link {
-	l := &link{nc: &progress.Conn{Conn: nc}, wake: make(chan struct{}, 1), done: make(chan struct{}), window: window, keepAlive: keepAlive}
+	l := &link{nc: &clientconn.Conn{Conn: nc}, wake: make(chan struct{}, 1), done: make(chan struct{}), window: window, keepAlive: keepAlive}
 	l.r = bufio.NewReaderSize(l.nc, readBuffer)
 	return l
 }

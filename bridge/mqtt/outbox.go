@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/bridge/internal/retry"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
@@ -26,9 +26,9 @@ type outbox struct {
 	flyingQoS2 int    // how many of flying use QoS 2
 	lastQoS2   uint16 // identifier of the latest QoS 2 message
 	orphans    orphans
-	evidence   retry.Evidence
-	held       retry.Held[*outgoing]
-	gates      retry.Gates[*outgoing]
+	evidence   clientconn.Evidence
+	held       clientconn.Held[*outgoing]
+	gates      clientconn.Gates[*outgoing]
 }
 
 // outgoing is one message in the outbox.
@@ -51,7 +51,7 @@ type outgoing struct {
 	stalled       string // the latest error, once it keeps failing
 	accepted      bool   // the broker has confirmed it
 	superseded    bool   // the broker has retained a newer message on its topic
-	history       retry.History
+	history       clientconn.History
 }
 
 func newOutbox() outbox {

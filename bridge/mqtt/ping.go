@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/bridge/internal/progress"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 )
 
 // The broker reads packets in order, so pings between the messages of an upload measure its
@@ -59,5 +59,5 @@ func (l *link) silent(now time.Time, paused bool) bool {
 		return false
 	}
 	limit := min(cmp.Or(l.keepAlive*3/4, silenceTimeout), silenceTimeout)
-	return now.Sub(p.silentSince) >= limit+progress.Allowance(p.ahead[0])
+	return now.Sub(p.silentSince) >= limit+clientconn.Allowance(p.ahead[0])
 }

@@ -4,26 +4,26 @@ import (
 	"context"
 	"errors"
 
-	"github.com/guardyn-edge/guardyn/bridge/internal/probe"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
 // Probe tries a session's settings over temporary connections, without its client ID. It succeeds if any
 // of the session's addresses works.
-func Probe(ctx context.Context, cfg session.Config, depth probe.Depth) error {
+func Probe(ctx context.Context, cfg session.Config, depth clientconn.ProbeDepth) error {
 	return onAnyAddress(cfg, func(s *Session) error {
-		if depth == probe.Address {
+		if depth == clientconn.Address {
 			return s.probeAddress(ctx)
 		}
 		l, err := s.connectAside(ctx)
 		switch {
-		case depth == probe.Login && errors.Is(err, errDisplaced):
+		case depth == clientconn.Login && errors.Is(err, errDisplaced):
 			return nil // the broker has accepted the credentials
 		case err != nil:
 			return err
 		}
 		defer s.closeAside(l)
-		if depth == probe.Login {
+		if depth == clientconn.Login {
 			return nil
 		}
 		return s.probeCoexistence(ctx, l)
@@ -60,7 +60,7 @@ func onAnyAddress(cfg session.Config, try func(*Session) error) error {
 }
 
 func (s *Session) probeAddress(ctx context.Context) error {
-	limited, cancel := context.WithTimeout(ctx, probe.Timeout)
+	limited, cancel := context.WithTimeout(ctx, clientconn.ProbeTimeout)
 	defer cancel()
 	s.secrets = s.files.Read()
 	conn, err := s.dial(limited)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
-	"github.com/guardyn-edge/guardyn/bridge/internal/readahead"
+	"github.com/guardyn-edge/guardyn/bridge/document"
 )
 
 // A broker sends as many unacknowledged messages as the session's Receive Maximum allows, queues some
@@ -17,7 +17,7 @@ import (
 // A session that also publishes must read on to see its acknowledgements. It discards further messages
 // without acknowledging them, and reconnects once it has caught up, so that the broker sends them again.
 const (
-	readAheadWindow = readahead.Window
+	readAheadWindow = document.ReadAheadWindow
 	// maxReadAheadBytes limits the unsettled messages. Each counts messageOverhead more.
 	maxReadAheadBytes = 32 << 20
 	messageOverhead   = 512
@@ -29,7 +29,7 @@ const (
 
 // readsAhead reports whether the next connection should have the large window. mu is held.
 func (s *Session) readsAhead() bool {
-	return readahead.Applies(s.cfg.Session, s.subs.reading, s.cfg.IsTarget)
+	return document.ReadsAhead(s.cfg.Session, s.subs.reading, s.cfg.IsTarget)
 }
 
 // nextWindow returns the Receive Maximum for a new connection.

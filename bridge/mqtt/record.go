@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/retained"
-	"github.com/guardyn-edge/guardyn/bridge/internal/statefile"
+	"github.com/guardyn-edge/guardyn/bridge/retained"
+	"github.com/guardyn-edge/guardyn/bridge/statefile"
 )
 
 // brokerState is what a later process must know about a durable session.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/retained"
+	"github.com/guardyn-edge/guardyn/bridge/retained"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 

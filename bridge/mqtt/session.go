@@ -14,13 +14,10 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/denial"
-	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
-	"github.com/guardyn-edge/guardyn/bridge/internal/pace"
-	"github.com/guardyn-edge/guardyn/bridge/internal/secretfiles"
-	"github.com/guardyn-edge/guardyn/bridge/internal/statefile"
 	"github.com/guardyn-edge/guardyn/bridge/session"
+	"github.com/guardyn-edge/guardyn/bridge/statefile"
 )
 
 // Session is one session with a broker. It implements session.Session.
@@ -29,7 +26,7 @@ type Session struct {
 	clientID  string
 	codec     codec
 	dial      func(context.Context) (net.Conn, error)
-	files     *secretfiles.Files
+	files     *clientconn.SecretFiles
 	addresses addresses
 	will      document.Will
 
@@ -41,9 +38,9 @@ type Session struct {
 	displacements int // consecutive snapshots that ended the session's own connection
 
 	// Only Run's goroutine uses these, or the holder of aside while that is connected.
-	attempts   pace.Attempts
-	secrets    *secretfiles.Secrets // of the current attempt
-	discarding bool                 // the next connection must discard the broker's session; see open
+	attempts   clientconn.Attempts
+	secrets    *clientconn.Secrets // of the current attempt
+	discarding bool                // the next connection must discard the broker's session; see open
 
 	// delivering is held while a sink is called, so that Unsubscribe can wait for the call. Lock it
 	// before mu.
@@ -63,14 +60,14 @@ type Session struct {
 
 	publishQoS  int // the highest to.qos of the routes that publish through the session
 	widestRoute int // the highest in_flight of the routes that read from it
-	pace        *pace.Limiter
+	pace        *clientconn.Limiter
 	patience    patience
 	takeovers   int // consecutive connections that another client may have taken over
 
 	established       bool // the broker has had a durable session with subscriptions
 	interruptedSource bool // the last connection had QoS 1 or 2 subscriptions that ended with it
 	lost, unmatched   uint64
-	loss              loss.Latest
+	loss              session.LatestLoss
 	interruptedAt     time.Time // when this run's latest connection ended; zero before the first
 	redeliveryAt      time.Time // when redeliver last ended a connection
 	queue             queueGauge
@@ -88,7 +85,7 @@ var _ session.Session = (*Session)(nil)
 func New(cfg session.Config) (*Session, error) {
 	d := cfg.Session
 	cfg.Reconnect = make(chan struct{}, 1)
-	files, err := secretfiles.Open(cfg)
+	files, err := clientconn.OpenSecrets(cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +98,7 @@ func New(cfg session.Config) (*Session, error) {
 	if d.Exclusive {
 		s.drops.ConnectedAt = time.Now() // on another member
 	}
-	s.pace = pace.New(d.PublishRate, func() { s.thenPump(func() {}) })
+	s.pace = clientconn.NewLimiter(d.PublishRate, func() { s.thenPump(func() {}) })
 	for _, address := range d.URLs() {
 		u, err := url.Parse(address)
 		if err != nil {
@@ -144,7 +141,7 @@ func (s *Session) note(state bridge.SessionState, err error) {
 		s.state, s.since = state, s.cfg.Now()
 	}
 	if err != nil {
-		s.err, s.refused = err.Error(), denial.Is(err)
+		s.err, s.refused = err.Error(), clientconn.IsDenied(err)
 	}
 }
 
@@ -255,7 +252,7 @@ func (s *Session) resume(l *link, ack packet) {
 func (s *Session) checkPresent(present bool) {
 	if s.established && !present && len(s.subs.all) > 0 {
 		detail := "the broker no longer had the durable session, so any messages queued for it " +
-			loss.Period(s.interruptedAt, time.Now()) + " are lost; check session_expiry, and the broker's persistence and queue limits"
+			session.LossPeriod(s.interruptedAt, time.Now()) + " are lost; check session_expiry, and the broker's persistence and queue limits"
 		s.lost++
 		s.loss.Note(s.cfg.Now(), detail)
 		s.cfg.Log.Warn(detail, "session", s.cfg.Session.ID)

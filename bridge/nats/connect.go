@@ -18,10 +18,8 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/pace"
-	"github.com/guardyn-edge/guardyn/bridge/internal/progress"
-	"github.com/guardyn-edge/guardyn/bridge/internal/secretfiles"
 )
 
 var (
@@ -65,7 +63,7 @@ func (s *Session) secure(o *nats.Options) error {
 	return nil
 }
 
-func (s *Session) securityOptions(secrets *secretfiles.Secrets) (options []nats.Option, err error) {
+func (s *Session) securityOptions(secrets *clientconn.Secrets) (options []nats.Option, err error) {
 	d, credentials := s.cfg.Session, secrets.Credentials
 	if strings.HasPrefix(d.URL, "tls:") || strings.HasPrefix(d.URL, "wss:") || d.TLS != (document.TLS{}) {
 		options = append(options, nats.Secure(secrets.TLS))
@@ -108,7 +106,7 @@ func serverList(d document.Session) string {
 type dialFunc func(ctx context.Context, address string, timeout time.Duration) (net.Conn, error)
 
 func dialTCP(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
-	return progress.Dialer(timeout).DialContext(ctx, "tcp", address)
+	return clientconn.Dialer(timeout).DialContext(ctx, "tcp", address)
 }
 
 // client holds the state of one nats.Conn, which spans several connections.
@@ -117,7 +115,7 @@ type client struct {
 	servers  string
 	dial     dialFunc
 	secure   nats.Option
-	attempts *pace.Attempts // the session's, which outlive the client
+	attempts *clientconn.Attempts // the session's, which outlive the client
 	nc       atomic.Pointer[nats.Conn]
 	changed  chan struct{} // the library's state may have changed
 	lameDuck chan struct{}
@@ -125,7 +123,7 @@ type client struct {
 	short    atomic.Int32 // consecutive short connections
 
 	mu     sync.Mutex
-	socket *progress.Conn
+	socket *clientconn.Conn
 }
 
 // connection is one connection to a server.
@@ -180,7 +178,7 @@ func (c *client) Dial(_, address string) (net.Conn, error) {
 		_ = socket.Close()
 		return nil, err
 	}
-	c.socket = &progress.Conn{Conn: socket}
+	c.socket = &clientconn.Conn{Conn: socket}
 	return c.socket, nil
 }
 

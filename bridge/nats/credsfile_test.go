@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testtext"
+	"github.com/guardyn-edge/guardyn/test/support/testtext"
 )
 
 func TestCredentialsFileEncodings(t *testing.T) {

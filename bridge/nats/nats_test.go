@@ -19,10 +19,10 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/nats"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testnats"
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testnats"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // world is a JetStream server with one stream, IN, of in.>, and one, OUT, of out.>.

@@ -16,8 +16,8 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/nats"
 	"github.com/guardyn-edge/guardyn/bridge/session"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // firsts are the payloads of what came, each at the place where it came first.

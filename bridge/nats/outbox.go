@@ -13,8 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/guardyn-edge/guardyn/bridge/internal/pace"
-	"github.com/guardyn-edge/guardyn/bridge/internal/retry"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
@@ -29,11 +28,11 @@ type outbox struct {
 
 	longSubject int // a subject length that the server rejected, or 0
 
-	evidence retry.Evidence
-	held     retry.Held[*outgoing]
-	gates    retry.Gates[*outgoing]
+	evidence clientconn.Evidence
+	held     clientconn.Held[*outgoing]
+	gates    clientconn.Gates[*outgoing]
 	streams  streams
-	pace     *pace.Limiter
+	pace     *clientconn.Limiter
 }
 
 // outgoing is one message in the outbox.
@@ -50,7 +49,7 @@ type outgoing struct {
 	seq      uint64
 	failures int
 	stalled  string // why it keeps failing
-	history  retry.History
+	history  clientconn.History
 }
 
 // subjectError is a denied subject or a missing stream. It may affect every message, so it becomes
@@ -237,7 +236,7 @@ func (s *Session) requeueSent(serial bool) {
 		o.Retried()
 	}
 	again := append(s.out.sent, s.out.gates.OpenAll()...)
-	for _, o := range again[:min(len(again), retry.MaxSerial)] {
+	for _, o := range again[:min(len(again), clientconn.MaxSerial)] {
 		o.serial = o.serial || serial
 	}
 	s.out.sent = nil

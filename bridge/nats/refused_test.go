@@ -19,7 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/nats"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // answers are what became of messages, by their payloads.

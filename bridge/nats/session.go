@@ -34,11 +34,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/denial"
-	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
-	"github.com/guardyn-edge/guardyn/bridge/internal/pace"
-	"github.com/guardyn-edge/guardyn/bridge/internal/secretfiles"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
@@ -55,9 +52,9 @@ const (
 type Session struct {
 	cfg      session.Config
 	name     string
-	files    *secretfiles.Files
+	files    *clientconn.SecretFiles
 	dial     dialFunc
-	attempts pace.Attempts
+	attempts clientconn.Attempts
 	ackWait  time.Duration
 
 	redeliveryRange   uint64
@@ -69,7 +66,7 @@ type Session struct {
 	since     time.Time
 	err       string
 	refused   bool // the latest attempt to connect was denied
-	loss      loss.Latest
+	loss      session.LatestLoss
 	overflows uint64
 	connects  uint64
 	closed    bool
@@ -90,16 +87,16 @@ var _ session.Session = (*Session)(nil)
 // New creates a session and loads its credentials and certificates. It does not connect.
 func New(cfg session.Config) (*Session, error) {
 	d := cfg.Session
-	files, err := secretfiles.Open(cfg)
+	files, err := clientconn.OpenSecrets(cfg)
 	if err != nil {
 		return nil, err
 	}
 	s := &Session{
 		cfg: cfg, files: files, name: strings.ReplaceAll(d.ClientID, document.Member, cfg.Member), ackWait: ackWait, state: bridge.Connecting, since: cfg.Now(),
 		subs: map[string]*consumer{}, former: map[*consumer]bool{}, ackWake: make(chan struct{}, 1), out: newOutbox(),
-		redeliveryRange: maxRedeliveryRange, unansweredTimeout: unansweredTimeout, dial: dialTCP, attempts: pace.Attempts{Interval: d.ConnectInterval},
+		redeliveryRange: maxRedeliveryRange, unansweredTimeout: unansweredTimeout, dial: dialTCP, attempts: clientconn.Attempts{Interval: d.ConnectInterval},
 	}
-	s.out.pace = pace.New(d.PublishRate, func() { signal(s.out.wake) })
+	s.out.pace = clientconn.NewLimiter(d.PublishRate, func() { signal(s.out.wake) })
 	if _, err := s.securityOptions(files.Read()); err != nil {
 		return nil, fmt.Errorf("session %s: %w", d.ID, err)
 	}
@@ -133,7 +130,7 @@ func (s *Session) becomes(state bridge.SessionState, err error) {
 		s.state, s.since = state, s.cfg.Now()
 	}
 	if err != nil {
-		s.err, s.refused = err.Error(), denial.Is(err) || errors.Is(err, nats.ErrAuthorization)
+		s.err, s.refused = err.Error(), clientconn.IsDenied(err) || errors.Is(err, nats.ErrAuthorization)
 	}
 }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/bridge/internal/progress"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 )
 
 // silenceTimeout is how long a server may send nothing, apart from the time for an upload. It
@@ -12,13 +12,13 @@ import (
 const silenceTimeout = 3 * pingInterval
 
 // watchSilence fails the socket if it makes no progress. It returns when ctx ends.
-func (s *Session) watchSilence(ctx context.Context, socket *progress.Conn) {
+func (s *Session) watchSilence(ctx context.Context, socket *clientconn.Conn) {
 	for since, check := time.Now(), time.Tick(time.Second); ; {
 		select {
 		case now := <-check:
 			if socket.Received() {
 				since = now
-			} else if quiet := now.Sub(since); quiet >= silenceTimeout && quiet >= silenceTimeout+progress.Allowance(s.uploading()) {
+			} else if quiet := now.Sub(since); quiet >= silenceTimeout && quiet >= silenceTimeout+clientconn.Allowance(s.uploading()) {
 				_ = socket.SetDeadline(now) // the library reports the timeout and reconnects
 			}
 		case <-ctx.Done():

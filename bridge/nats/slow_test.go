@@ -16,8 +16,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/session"
-	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/memnet"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
 )
 
 // uplink is a server behind a link of 32 kB/s. Its stream confirms every message.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/session"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // subscriptionBreaker misdirects the subscriptions that a client writes.

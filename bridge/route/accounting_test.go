@@ -14,7 +14,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge/route"
 	"github.com/guardyn-edge/guardyn/bridge/session"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 func TestOneLossAmongManyDegrades(t *testing.T) {

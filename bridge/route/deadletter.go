@@ -7,8 +7,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
-	"github.com/guardyn-edge/guardyn/bridge/internal/loop"
+	"github.com/guardyn-edge/guardyn/bridge/letters"
+	"github.com/guardyn-edge/guardyn/bridge/loop"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"

@@ -14,7 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/route"
 	"github.com/guardyn-edge/guardyn/bridge/session"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // TestDeadLettersOnAFullDisk: a message whose letter cannot be written is not acknowledged, and the route says why it stands still; when there

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/protocol/verdict"
 )
 
 // A held message blocks its topic, and the acknowledgements of an MQTT source. At 250 messages a second, a

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/loop"
+	"github.com/guardyn-edge/guardyn/bridge/loop"
 )
 
 var errHopLimit = fmt.Errorf("did not forward a message that has passed more than %d routes; if it is a reply that "+

@@ -5,15 +5,15 @@ import (
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 	"github.com/guardyn-edge/guardyn/bridge/session"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/protocol/verdict"
 )
 
 // Replay evaluates next, the route of d that would replace r, on r's recent messages. It returns an
 // error if next fails on significantly more of them, or if its filter excludes them all
 // without consent.
-func (r *Route) Replay(ctx context.Context, d *document.Document, next document.Route, accepted consent.Set) error {
+func (r *Route) Replay(ctx context.Context, d *document.Document, next document.Route, accepted impact.Set) error {
 	was, _ := r.cfg.Document.Session(r.cfg.Route.From.Session)
 	is, _ := d.Session(next.From.Session)
 	if sameBroker := was.Kind != document.HTTP && was.Endpoint() == is.Endpoint(); was.ID != is.ID && !sameBroker {
@@ -40,7 +40,7 @@ func (r *Route) Replay(ctx context.Context, d *document.Document, next document.
 			return fmt.Errorf("route %s: %s; %s", next.ID, c.describeBroken(), correctRoute)
 		}
 	}
-	if !accepted.Has(consent.Excluded, next.ID) && c.excludesAll(candidate) == verdict.Clear {
+	if !accepted.Has(impact.Excluded, next.ID) && c.excludesAll(candidate) == verdict.Clear {
 		return fmt.Errorf("route %s: %s", next.ID, c.describeExcluded(d, next.ID))
 	}
 	r.mu.Lock()
@@ -95,7 +95,7 @@ func (c *comparison) describeBroken() string {
 }
 
 func (c *comparison) describeExcluded(d *document.Document, route string) string {
-	return fmt.Sprintf("the filter excludes all %d messages that the previous route forwards%s", c.excluded, consent.Excluded.Offer(d, route))
+	return fmt.Sprintf("the filter excludes all %d messages that the previous route forwards%s", c.excluded, impact.Excluded.Offer(d, route))
 }
 
 // mayExcludeAll reports whether the document states that the route may forward nothing.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
+	"github.com/guardyn-edge/guardyn/bridge/letters"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 

@@ -10,9 +10,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
-	"github.com/guardyn-edge/guardyn/bridge/internal/loop"
-	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
+	"github.com/guardyn-edge/guardyn/bridge/letters"
+	"github.com/guardyn-edge/guardyn/bridge/loop"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
@@ -85,7 +84,7 @@ type Route struct {
 	health   health
 	err      string
 	stuck    string // current dead-letter write error, if any
-	loss     loss.Latest
+	loss     session.LatestLoss
 	earlier  earlier
 
 	loopLogged time.Time

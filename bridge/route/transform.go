@@ -8,7 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/expression"
-	"github.com/guardyn-edge/guardyn/bridge/internal/loop"
+	"github.com/guardyn-edge/guardyn/bridge/loop"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/session"
-	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/protocol/verdict"
 )
 
 // Trial describes how a route on trial differs from the one that it replaces.

@@ -3,7 +3,7 @@ package run_test
 import (
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
 )
 
 // startBroker runs an MQTT broker until the test ends.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 	"github.com/guardyn-edge/guardyn/bridge/route"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -23,7 +23,7 @@ var _ bridge.Checker = (*Runner)(nil)
 const reconnectWait = time.Second
 
 // editsTo returns the edits from the running document to d, and the running routes.
-func (r *Runner) editsTo(d *document.Document, accepted consent.Set) ([]edit, map[string]*route.Route) {
+func (r *Runner) editsTo(d *document.Document, accepted impact.Set) ([]edit, map[string]*route.Route) {
 	r.mu.Lock()
 	old, routes := cmp.Or(r.final, r.doc), maps.Clone(r.routes)
 	r.mu.Unlock()
@@ -34,7 +34,7 @@ func (r *Runner) editsTo(d *document.Document, accepted consent.Set) ([]edit, ma
 }
 
 // Check implements bridge.Checker.
-func (r *Runner) Check(ctx context.Context, d *document.Document, purpose bridge.Purpose, accepted consent.Set) (found bridge.Findings) {
+func (r *Runner) Check(ctx context.Context, d *document.Document, purpose bridge.Purpose, accepted impact.Set) (found bridge.Findings) {
 	edits, routes := r.editsTo(d, accepted)
 	if purpose != bridge.ForUndo {
 		for _, e := range edits {
@@ -68,7 +68,7 @@ func (r *Runner) Check(ctx context.Context, d *document.Document, purpose bridge
 // checked is what the check of a document leaves for the swap to it.
 type checked struct {
 	document  document.Digest
-	accepted  consent.Set
+	accepted  impact.Set
 	witnesses []string // the running sessions whose settings may listen after the swap
 }
 
@@ -156,10 +156,10 @@ func (r *Runner) replay(ctx context.Context, e edit, running *route.Route) (note
 		topics[recent[i].Topic] = 0
 	}
 	had := topicsOf(topics, e.was)
-	mayBeSilent := switchedOff(e.was) || e.accepts(consent.Silent)
+	mayBeSilent := switchedOff(e.was) || e.accepts(impact.Silent)
 	if len(had) > 0 && !mayBeSilent && !e.keepsTopics(topics) {
 		return "", fmt.Errorf("route %s: from.topic matches none of its recent topics: %s%s",
-			e.is.ID, listTopics(had), consent.Silent.Offer(e.next, e.is.ID))
+			e.is.ID, listTopics(had), impact.Silent.Offer(e.next, e.is.ID))
 	}
 	note = r.describeReplay(e, running, recent)
 	dropped := slices.DeleteFunc(had, func(name string) bool { return reads(e.is, name) })
@@ -223,11 +223,11 @@ func (r *Runner) untestable(edits []edit) (problems []string) {
 		source := sessions[e.isSource.ID]
 		before, _ := e.old.Session(source.ID)
 		isDown := source.State == bridge.Connecting || r.heldByOutsider(source)
-		accepted := e.consents() || e.accepted.Has(consent.Down, source.ID)
+		accepted := e.consents() || e.accepted.Has(impact.Down, source.ID)
 		staysDown := isDown && before == e.isSource
 		if staysDown && !accepted && e.altersRoute() {
 			problems = append(problems, fmt.Sprintf("route %s cannot be tested until its source %s is back: %.200s%s",
-				e.is.ID, source.ID, source.Detail, consent.Down.Offer(e.next, source.ID)))
+				e.is.ID, source.ID, source.Detail, impact.Down.Offer(e.next, source.ID)))
 		}
 	}
 	return problems

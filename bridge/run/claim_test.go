@@ -19,7 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/lease"
 	"github.com/guardyn-edge/guardyn/bridge/run"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
 )
 
 // leaseStore has one lease for each session.

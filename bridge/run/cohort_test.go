@@ -21,7 +21,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/bridge/source"
 	"github.com/guardyn-edge/guardyn/bridge/source/filesource"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // cohort is three members, each with its own configuration file.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 )
 
@@ -17,12 +17,12 @@ type edit struct {
 	old, next           *document.Document
 	was, is             document.Route // was is zero for a new route
 	wasSource, isSource document.Session
-	accepted            consent.Set // for the whole change
+	accepted            impact.Set // for the whole change
 }
 
 // editsOf returns the edits from old to next. Beyond successors, a removed and an added route with the same
 // sessions and to.topic count as one, so that a new name does not hide a typo in from.topic.
-func editsOf(old, next *document.Document, accepted consent.Set) (all []edit) {
+func editsOf(old, next *document.Document, accepted impact.Set) (all []edit) {
 	change := document.Compare(old, next)
 	replaced := successors(old, next, change)
 	predecessors := map[string]document.Route{}
@@ -58,7 +58,7 @@ func (e edit) isNew() bool { return e.was.ID == "" }
 func (e edit) consents() bool { return e.is.HealthMargin == fullMargin || switchedOff(e.is) }
 
 // accepts reports whether the operator or the document consents to a finding about the route.
-func (e edit) accepts(kind consent.Kind) bool { return e.consents() || e.accepted.Has(kind, e.is.ID) }
+func (e edit) accepts(kind impact.Kind) bool { return e.consents() || e.accepted.Has(kind, e.is.ID) }
 
 func switchedOff(r document.Route) bool { return r.Filter != nil && r.Filter.String() == "false" }
 

@@ -3,7 +3,7 @@ package run
 import (
 	"context"
 
-	"github.com/guardyn-edge/guardyn/bridge/internal/probe"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
@@ -11,7 +11,7 @@ import (
 func (r *Runner) SetSessions(f func(session.Config) (session.Session, error)) { r.newSession = f }
 
 // SetProbes replaces the temporary connections in the same way.
-func (r *Runner) SetProbes(try func(context.Context, session.Config, probe.Depth) error,
+func (r *Runner) SetProbes(try func(context.Context, session.Config, clientconn.ProbeDepth) error,
 	listen func(context.Context, session.Config, []string, func(*session.Message)) error,
 ) {
 	r.probe, r.listen = try, listen

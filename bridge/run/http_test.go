@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/bridge/run"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // testHTTP: a POST is answered when the broker behind the route has its message; what a broker has goes to a hook in order, at least once, though the

@@ -11,9 +11,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier/memory"
 	"github.com/guardyn-edge/guardyn/bridge/run"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testnats"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testnats"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // stream runs a JetStream server with one stream, IN, of in.>, and returns its URL and a way to publish to it.

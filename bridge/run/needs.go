@@ -6,7 +6,7 @@ import (
 	"net"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/writable"
+	"github.com/guardyn-edge/guardyn/bridge/letters"
 	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
 )
 
@@ -27,7 +27,7 @@ func (r *Runner) checkNeeds(ctx context.Context, old, next *document.Document) (
 		if files[x.DeadLetter.File] {
 			continue
 		}
-		if err := writable.File(r.o.Secrets.Path(document.File(x.DeadLetter.File))); err != nil {
+		if err := letters.CheckWritable(r.o.Secrets.Path(document.File(x.DeadLetter.File))); err != nil {
 			errs = append(errs, fmt.Errorf("route %s: dead_letter: %w", x.ID, err))
 		}
 	}

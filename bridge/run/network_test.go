@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
-	"github.com/guardyn-edge/guardyn/bridge/internal/probe"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
@@ -51,8 +51,8 @@ func (n *network) publish(topic, payload string) {
 }
 
 // probe fails for the word "closed" in a URL.
-func (n *network) probe(_ context.Context, cfg session.Config, depth probe.Depth) error {
-	revoked := depth > probe.Address && n.revoked.Load() == string(cfg.Session.Credentials)
+func (n *network) probe(_ context.Context, cfg session.Config, depth clientconn.ProbeDepth) error {
+	revoked := depth > clientconn.Address && n.revoked.Load() == string(cfg.Session.Credentials)
 	if revoked || strings.Contains(cfg.Session.URL, "closed") {
 		return errors.New("refused")
 	}

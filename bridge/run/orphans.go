@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
+	"github.com/guardyn-edge/guardyn/bridge/letters"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"

@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/guardyn-edge/guardyn/bridge/run"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // outage is a bridge without dead_letter whose target rejects every message.

@@ -19,8 +19,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/bridge/session"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // testConnectionEndsOverAMessage: a broker that ends the connection over what it does not like, without a word, is not sent that for ever; what was

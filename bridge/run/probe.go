@@ -8,9 +8,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/denial"
-	"github.com/guardyn-edge/guardyn/bridge/internal/probe"
 	"github.com/guardyn-edge/guardyn/bridge/mqtt"
 	"github.com/guardyn-edge/guardyn/bridge/nats"
 	"github.com/guardyn-edge/guardyn/bridge/session"
@@ -60,9 +59,9 @@ func sameLogin(a, b document.Session) bool {
 
 // tryMoves describes the sessions that would replace working ones, and do not work.
 func (r *Runner) tryMoves(ctx context.Context, edits []edit, purpose bridge.Purpose) []string {
-	depth, advice := probe.Address, "; correct its url or tls settings"
+	depth, advice := clientconn.Address, "; correct its url or tls settings"
 	if purpose == bridge.ForUndo {
-		depth, advice = probe.Login, ", while the present settings work"
+		depth, advice = clientconn.Login, ", while the present settings work"
 	}
 	sessions := r.sessionStatuses()
 	moves := slices.DeleteFunc(movesOf(edits, purpose), func(m move) bool {
@@ -83,7 +82,7 @@ func (r *Runner) tryMoves(ctx context.Context, edits []edit, purpose bridge.Purp
 
 // tryMove returns the new session's error, unless the old one fails the same probe. The cause is then an
 // outage, or a broker that admits no second client ID.
-func (r *Runner) tryMove(ctx context.Context, m move, deepest probe.Depth) error {
+func (r *Runner) tryMove(ctx context.Context, m move, deepest clientconn.ProbeDepth) error {
 	for depth := range deepest + 1 {
 		err := r.probePatiently(ctx, m.to, depth)
 		if err == nil {
@@ -98,10 +97,10 @@ func (r *Runner) tryMove(ctx context.Context, m move, deepest probe.Depth) error
 }
 
 // probePatiently repeats a failed probe for reconnectWait.
-func (r *Runner) probePatiently(ctx context.Context, s document.Session, depth probe.Depth) error {
+func (r *Runner) probePatiently(ctx context.Context, s document.Session, depth clientconn.ProbeDepth) error {
 	for began := time.Now(); ; {
 		err := r.probe(ctx, r.configOf(s), depth)
-		if err == nil || denial.Is(err) || time.Since(began) >= reconnectWait || !wait.Sleep(ctx, reconnectWait/2) {
+		if err == nil || clientconn.IsDenied(err) || time.Since(began) >= reconnectWait || !wait.Sleep(ctx, reconnectWait/2) {
 			return err
 		}
 	}
@@ -112,7 +111,7 @@ func (r *Runner) configOf(s document.Session) session.Config {
 	return session.Config{Session: s, Member: r.o.Member, Secrets: r.o.Secrets, Log: r.o.Logger, Now: r.o.Now}
 }
 
-func probeSession(ctx context.Context, cfg session.Config, depth probe.Depth) error {
+func probeSession(ctx context.Context, cfg session.Config, depth clientconn.ProbeDepth) error {
 	switch cfg.Session.Kind {
 	case document.MQTT:
 		return mqtt.Probe(ctx, cfg, depth)

@@ -12,8 +12,8 @@ import (
 	"github.com/eclipse/paho.golang/paho"
 
 	"github.com/guardyn-edge/guardyn/bridge/run"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // testReloadTouchesOnlyWhatChanges: a session that both documents share stays connected, keeps its subscriptions, and loses nothing of

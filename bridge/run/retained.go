@@ -7,8 +7,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/retained"
 	"github.com/guardyn-edge/guardyn/bridge/mqtt"
+	"github.com/guardyn-edge/guardyn/bridge/retained"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )

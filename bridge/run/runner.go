@@ -12,11 +12,10 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
-	"github.com/guardyn-edge/guardyn/bridge/internal/loop"
-	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
-	"github.com/guardyn-edge/guardyn/bridge/internal/probe"
+	"github.com/guardyn-edge/guardyn/bridge/letters"
+	"github.com/guardyn-edge/guardyn/bridge/loop"
 	"github.com/guardyn-edge/guardyn/bridge/mqtt"
 	"github.com/guardyn-edge/guardyn/bridge/route"
 	"github.com/guardyn-edge/guardyn/bridge/session"
@@ -27,7 +26,7 @@ type Runner struct {
 	o          Options
 	process    string // random; distinguishes this runner from one with the same options
 	newSession func(session.Config) (session.Session, error)
-	probe      func(context.Context, session.Config, probe.Depth) error
+	probe      func(context.Context, session.Config, clientconn.ProbeDepth) error
 	listen     func(ctx context.Context, cfg session.Config, filters []string, sink func(*session.Message)) error
 	watch      atomic.Pointer[watch] // of the latest change; may be nil
 	onTrial    atomic.Bool           // the running document is not confirmed yet
@@ -35,7 +34,7 @@ type Runner struct {
 	budget     int // bytes; see processBudget
 
 	losing     sync.Mutex // guards the next two fields; lock it last
-	loss       loss.Latest
+	loss       session.LatestLoss
 	lossLogged time.Time
 
 	orphans orphans

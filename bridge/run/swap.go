@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/related"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 	"github.com/guardyn-edge/guardyn/bridge/mqtt"
 	"github.com/guardyn-edge/guardyn/bridge/route"
 	"github.com/guardyn-edge/guardyn/bridge/session"
@@ -83,7 +83,7 @@ func (p *prepared) Swap(ctx context.Context) error {
 	p.checked = p.r.takeChecked(p.next)
 	if p.onTrial {
 		old := cmp.Or(p.old, new(document.Document))
-		p.related = related.Sessions(old, p.next)
+		p.related = impact.RelatedSessions(old, p.next)
 	}
 	p.addLingering()
 	p.watch = p.newWatch()

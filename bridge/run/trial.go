@@ -11,8 +11,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
-	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
+	"github.com/guardyn-edge/guardyn/bridge/letters"
 	"github.com/guardyn-edge/guardyn/bridge/route"
 )
 
@@ -155,7 +155,7 @@ func (p *prepared) trialOf(was, is document.Route) *route.Trial {
 	unchanged := func(before, after string) bool { return before == after && p.units[after] == nil }
 	a, b := was.DeadLetter, is.DeadLetter
 	return &route.Trial{
-		MayExcludeAll:  p.checked.accepted.Has(consent.Excluded, is.ID),
+		MayExcludeAll:  p.checked.accepted.Has(impact.Excluded, is.ID),
 		SameTarget:     unchanged(was.To.Session, is.To.Session),
 		SameDeadLetter: a.IsZero() || unchanged(a.Session, b.Session) && a.File == b.File && a.Topic.String() == b.Topic.String(),
 	}

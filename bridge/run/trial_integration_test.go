@@ -15,7 +15,7 @@ import (
 	"github.com/eclipse/paho.golang/paho"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
 )
 
 // TestIntegrationHarmfulChangeLosesNothing checks at the target broker. It logs how long after each

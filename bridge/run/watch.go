@@ -11,8 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
-	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
-	"github.com/guardyn-edge/guardyn/bridge/internal/flow"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 	"github.com/guardyn-edge/guardyn/bridge/mqtt"
 	"github.com/guardyn-edge/guardyn/bridge/route"
 	"github.com/guardyn-edge/guardyn/bridge/session"
@@ -46,7 +45,7 @@ type watch struct {
 
 type watchedRoute struct {
 	edit
-	tally      *flow.Tally
+	tally      *impact.Tally
 	keptTopics bool // see edit.keepsTopics
 	byTopic    bool // it should receive each matching message that a witness does
 	wasHealthy bool
@@ -79,7 +78,7 @@ func (p *prepared) newWatch() *watch {
 		w.repeats = p.r.describeRepeats(w.edits)
 	}
 	for _, e := range w.edits {
-		x := &watchedRoute{edit: e, tally: new(flow.Tally), byTopic: e.sameBroker() && e.is.From.Share == "", wasHealthy: true}
+		x := &watchedRoute{edit: e, tally: new(impact.Tally), byTopic: e.sameBroker() && e.is.From.Share == "", wasHealthy: true}
 		if previous := running[e.was.ID]; previous != nil {
 			x.intervals = previous.Topics()
 			x.topics = topicsOf(x.intervals, e.was, e.is)
@@ -108,7 +107,7 @@ func (w *watch) tap(id string, source session.Session) session.Session {
 
 type tapped struct {
 	session.Session
-	tally *flow.Tally
+	tally *impact.Tally
 }
 
 // Subscribe implements session.Session.
@@ -202,17 +201,17 @@ func (r *Runner) compareFlow(w *watch, final bool) (found bridge.Findings) {
 			found.Notes = append(found.Notes, x.describeDelivery()...)
 		}
 		switch missing := x.missing(); {
-		case missing.Withheld >= leastMissed && !x.accepts(consent.Withheld):
+		case missing.Withheld >= leastMissed && !x.accepts(impact.Withheld):
 			problem := fmt.Sprintf("route %s: the broker has withheld at least %d messages from session %s, such as those on %.100q, and will "+
 				"not deliver them later; check what its user may read", x.is.ID, missing.Withheld, x.isSource.ID, missing.Example)
-			found.Problems = append(found.Problems, problem+w.offer(consent.Withheld, x))
+			found.Problems = append(found.Problems, problem+w.offer(impact.Withheld, x))
 			if x.wasSource.ID == x.isSource.ID { // otherwise the previous route may still forward them
 				r.noteLoss(problem)
 			}
 		case !final:
-		case missing.Elsewhere >= x.leastElsewhere() && !x.accepts(consent.Silent):
+		case missing.Elsewhere >= x.leastElsewhere() && !x.accepts(impact.Silent):
 			found.Problems = append(found.Problems, fmt.Sprintf("route %s has received nothing, while its previous settings received %d messages%s",
-				x.is.ID, missing.Elsewhere, w.offer(consent.Silent, x)))
+				x.is.ID, missing.Elsewhere, w.offer(impact.Silent, x)))
 		case !x.tally.Received():
 			untested = append(untested, x.is.ID)
 		default:
@@ -242,7 +241,7 @@ func (x *watchedRoute) describeDelivery() (notes []string) {
 }
 
 // offer returns the advice on how to accept a finding. Without a trial, the change is already final.
-func (w *watch) offer(kind consent.Kind, x *watchedRoute) string {
+func (w *watch) offer(kind impact.Kind, x *watchedRoute) string {
 	if !w.onTrial {
 		return ""
 	}
@@ -250,10 +249,10 @@ func (w *watch) offer(kind consent.Kind, x *watchedRoute) string {
 }
 
 // missing returns what the route's witness or its lingering predecessor has received in its place.
-func (x *watchedRoute) missing() flow.Missing {
+func (x *watchedRoute) missing() impact.Missing {
 	missing := x.tally.Missing()
 	if source, isMQTT := x.source.(*mqtt.Session); isMQTT && source.Behind() {
-		missing = flow.Missing{} // the witness is ahead of the session's queue
+		missing = impact.Missing{} // the witness is ahead of the session's queue
 	}
 	mayBeSilent := x.keptTopics || switchedOff(x.was)
 	if x.lingering != nil && !x.tally.Received() && !mayBeSilent {

@@ -6,9 +6,9 @@ import (
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/flow"
-	"github.com/guardyn-edge/guardyn/bridge/internal/probe"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
@@ -20,7 +20,7 @@ import (
 
 // admissionTimeout limits the probe for a witness, whose broker may be down. It allows for two slow
 // connections, because a trial without a witness cannot find withheld messages.
-const admissionTimeout = 2 * probe.Timeout
+const admissionTimeout = 2 * clientconn.ProbeTimeout
 
 // needsWitness reports whether the edit could silence the route without any error.
 func (e edit) needsWitness() bool {
@@ -46,7 +46,7 @@ func (r *Runner) admitWitnesses(ctx context.Context, edits []edit) []string {
 	var work sync.WaitGroup
 	for i, s := range candidates {
 		work.Go(func() {
-			if r.probe(limited, r.configOf(s), probe.Coexistence) == nil {
+			if r.probe(limited, r.configOf(s), clientconn.Coexistence) == nil {
 				admitted[i] = s.ID
 			}
 		})
@@ -107,6 +107,6 @@ func (x *watchedRoute) expect(m session.Message) {
 	case wants && x.byTopic && forwarded:
 		x.tally.Expect(m.Topic)
 	case wants || !x.keptTopics:
-		x.tally.Expect(flow.AnyTopic)
+		x.tally.Expect(impact.AnyTopic)
 	}
 }

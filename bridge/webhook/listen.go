@@ -17,9 +17,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/progress"
-	"github.com/guardyn-edge/guardyn/bridge/internal/secretfiles"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
 )
@@ -27,7 +26,7 @@ import (
 // listener is a session that accepts POSTed messages and serves an event stream.
 type listener struct {
 	cfg    session.Config
-	files  *secretfiles.Files
+	files  *clientconn.SecretFiles
 	tls    *tls.Config
 	slots  chan struct{}
 	events *events
@@ -49,7 +48,7 @@ type taker struct {
 	sink       session.Sink // nil after Unsubscribe
 }
 
-func newListener(cfg session.Config, files *secretfiles.Files) *listener {
+func newListener(cfg session.Config, files *clientconn.SecretFiles) *listener {
 	l := &listener{
 		cfg: cfg, files: files, slots: make(chan struct{}, maxRequests), events: newEvents(), state: bridge.Connecting, since: cfg.Now(),
 		routes: map[string]*taker{},
@@ -241,7 +240,7 @@ type upload struct {
 }
 
 func (u *upload) Read(p []byte) (int, error) {
-	_ = u.control.SetReadDeadline(u.began.Add(requestTimeout + progress.Allowance(u.bytes)))
+	_ = u.control.SetReadDeadline(u.began.Add(requestTimeout + clientconn.Allowance(u.bytes)))
 	n, err := u.body.Read(p)
 	u.bytes += n
 	return n, err

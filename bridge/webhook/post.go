@@ -18,16 +18,15 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/progress"
-	"github.com/guardyn-edge/guardyn/bridge/internal/secretfiles"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 // New creates a session and loads its credentials and certificates. It does not connect or listen.
 func New(cfg session.Config) (session.Session, error) {
-	files, err := secretfiles.Open(cfg)
+	files, err := clientconn.OpenSecrets(cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -45,10 +44,10 @@ func New(cfg session.Config) (session.Session, error) {
 type poster struct {
 	cfg   session.Config
 	url   *url.URL
-	files *secretfiles.Files
+	files *clientconn.SecretFiles
 
 	connecting sync.Mutex // guards the next two fields
-	secrets    *secretfiles.Secrets
+	secrets    *clientconn.Secrets
 	client     *http.Client // for secrets
 
 	mu      sync.Mutex
@@ -82,7 +81,7 @@ func (p *poster) current() (*http.Client, session.Credentials) {
 func newClient(config *tls.Config) *http.Client {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig, transport.MaxIdleConnsPerHost, transport.MaxConnsPerHost = config, maxRequests, maxRequests
-	transport.DialContext = progress.Dialer(requestTimeout).DialContext
+	transport.DialContext = clientconn.Dialer(requestTimeout).DialContext
 	return &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse
 	}}
@@ -189,7 +188,7 @@ func (p *poster) post(ctx context.Context, o *posting) (retryAfter time.Duration
 	u := *p.url
 	u.Path = strings.TrimSuffix(u.Path, "/") + "/" + o.Topic
 	u.RawPath = ""
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout+progress.Allowance(len(o.Payload)))
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout+clientconn.Allowance(len(o.Payload)))
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, u.String(), bytes.NewReader(o.Payload))
 	if err != nil {

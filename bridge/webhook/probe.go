@@ -7,8 +7,7 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/bridge/internal/probe"
-	"github.com/guardyn-edge/guardyn/bridge/internal/progress"
+	"github.com/guardyn-edge/guardyn/bridge/clientconn"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
@@ -25,13 +24,13 @@ func Probe(ctx context.Context, cfg session.Config) error {
 	if proxy, err := http.ProxyFromEnvironment(request); proxy != nil || err != nil {
 		return err
 	}
-	u, dial := request.URL, progress.Dialer(probe.Timeout).DialContext
+	u, dial := request.URL, clientconn.Dialer(clientconn.ProbeTimeout).DialContext
 	if u.Scheme == "https" {
 		config, err := cfg.Secrets.TLS(cfg.Session)
 		if err != nil {
 			return err
 		}
-		dial = (&tls.Dialer{NetDialer: progress.Dialer(probe.Timeout), Config: config}).DialContext
+		dial = (&tls.Dialer{NetDialer: clientconn.Dialer(clientconn.ProbeTimeout), Config: config}).DialContext
 	}
 	conn, err := dial(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme)))
 	if err == nil {

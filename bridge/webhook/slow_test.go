@@ -15,8 +15,8 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
-	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/memnet"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
 )
 
 func TestPostOverSlowUplink(t *testing.T) {

@@ -20,8 +20,8 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 	"github.com/guardyn-edge/guardyn/bridge/webhook"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 func open(t *testing.T, d document.Session, secrets string) session.Session {

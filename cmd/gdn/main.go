@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/cli"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/host/launcher"
 )
 
 func main() {

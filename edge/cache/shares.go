@@ -6,7 +6,7 @@ import (
 
 	"github.com/maypok86/otter/v2"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
 )
 
 // ShareBetween limits the space of each workspace, if owners has several. Call it before the cache

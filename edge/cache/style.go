@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/http/http1"
 )
 
 // Style holds the reason phrase and header name spellings of an HTTP/1.1 response, so that hits

@@ -11,8 +11,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/dns"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

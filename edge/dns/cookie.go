@@ -8,7 +8,7 @@ import (
 
 	"github.com/dchest/siphash"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 )
 
 // The lengths of the parts of a COOKIE option (RFC 7873 §4, RFC 9018 §4).

@@ -9,7 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 )
 
 // maxKeyTTL caps the TTL of the key sets, which otherwise have that of the SOA.

@@ -13,10 +13,10 @@ import (
 
 	mdns "github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/sys/watch"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

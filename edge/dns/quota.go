@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/sys/watch"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

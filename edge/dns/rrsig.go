@@ -11,7 +11,7 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/edge/rrset"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 )
 
 const (

@@ -15,10 +15,10 @@ import (
 
 	mdns "github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // startKnotSecondary returns the address of a secondary for example.com, and a function that makes it poll.

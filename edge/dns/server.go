@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 )
 
 // Config configures a Server. Live and Addr are required.

@@ -17,8 +17,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/dns"
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/guardyn-edge/guardyn/edge/rrset"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 )
 
 // Limits on the SOA timers of a signed zone that is transferred, in seconds.

@@ -2,7 +2,7 @@ package dns
 
 import (
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 )
 
 // derived is what answers and transfers need from a zone's state, in wire format. It is immutable.

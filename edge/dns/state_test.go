@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

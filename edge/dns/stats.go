@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 )
 
 // rcodes is the number of response codes counted. They end with BADVERS (16).

@@ -12,10 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/edge/capacity"
 	"github.com/guardyn-edge/guardyn/internal/sys/socket"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
 )
 
 const (

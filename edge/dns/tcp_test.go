@@ -12,7 +12,7 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/edge/dns"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
 )
 
 func dialTCP(t *testing.T, s *dns.Server) net.Conn {

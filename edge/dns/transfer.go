@@ -10,7 +10,7 @@ import (
 
 	mdns "github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 )
 
 const (

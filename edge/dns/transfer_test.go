@@ -13,9 +13,9 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
-	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/test/support/memnet"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

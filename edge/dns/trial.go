@@ -9,8 +9,8 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
 )
 
 // trialTTL caps, in seconds, the TTL of answers that an unconfirmed trial has changed.

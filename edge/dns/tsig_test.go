@@ -14,9 +14,9 @@ import (
 
 	mdns "github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
-	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/test/support/memnet"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	mdns "github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

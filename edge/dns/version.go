@@ -8,7 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
-	"github.com/guardyn-edge/guardyn/internal/protocol/reachcheck"
+	"github.com/guardyn-edge/guardyn/protocol/reachcheck"
 )
 
 // versionSet encodes v's version, generation and content hash.

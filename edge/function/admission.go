@@ -3,7 +3,7 @@ package function
 import (
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
 )
 
 // admission limits running and queued calls in total, per owner and per function.

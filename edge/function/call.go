@@ -14,7 +14,7 @@ import (
 	"github.com/tetratelabs/wazero/experimental"
 	"github.com/tetratelabs/wazero/sys"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
 )
 
 const (

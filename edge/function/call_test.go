@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
-	"github.com/guardyn-edge/guardyn/internal/testing/wat"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/wat"
 )
 
 func answered(t testing.TB, f *Function, r *Request) *Response {

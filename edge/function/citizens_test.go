@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

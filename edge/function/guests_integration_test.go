@@ -44,7 +44,7 @@ type buildError struct {
 }
 
 func (e *buildError) Error() string {
-	return "build examples/functions/" + e.example + " (hack/need.sh clang installs what the one in C needs): " + e.err.Error() + "\n" + e.text
+	return "build examples/functions/" + e.example + " (tools/scripts/need.sh clang installs what the one in C needs): " + e.err.Error() + "\n" + e.text
 }
 
 type exampleGuest struct {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/wat"
+	"github.com/guardyn-edge/guardyn/test/support/wat"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/cgiheader"
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/edge/http/cgi"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
 )
 
 // Request is the HTTP request passed to a function.
@@ -98,13 +98,13 @@ func appendEnvironment(b []byte, own []variable, r *Request) ([]byte, []uint32) 
 	}
 	add("HTTP_HOST", cmp.Or(r.Authority, r.Host))
 	for name, values := range r.Header {
-		if !cgiheader.Passes(name, values) {
+		if !cgi.Passes(name, values) {
 			continue
 		}
 		offsets = append(offsets, uint32(len(b)))
-		b = cgiheader.AppendName(b, name)
+		b = cgi.AppendName(b, name)
 		b = append(b, '=')
-		b = append(b, cgiheader.Value(name, values)...)
+		b = append(b, cgi.Value(name, values)...)
 		b = append(b, 0)
 	}
 	for _, v := range own {

@@ -3,7 +3,7 @@ package function
 import (
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
 )
 
 // waiter is a queued call. granted is closed when it may proceed.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/guardyn-edge/guardyn/edge/originaddr"
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/sys/originaddr"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

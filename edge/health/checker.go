@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/originaddr"
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
-	"github.com/guardyn-edge/guardyn/internal/sys/originaddr"
+	"github.com/guardyn-edge/guardyn/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -13,13 +13,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/edge/originaddr"
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
-	"github.com/guardyn-edge/guardyn/internal/sys/originaddr"
 	"github.com/guardyn-edge/guardyn/internal/sys/originguard"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
+	"github.com/guardyn-edge/guardyn/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -3,8 +3,8 @@ package health
 import (
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/balancer"
 )
 
 // DefaultHost returns the default Host header for checking a pool's origins. It is the alphabetically

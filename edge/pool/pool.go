@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/config/balancer"
-	"github.com/guardyn-edge/guardyn/internal/config/deep"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/balancer"
+	"github.com/guardyn-edge/guardyn/zone/deep"
 )
 
 // Set holds one zone's compiled pools and load balancers. Its configuration is immutable, and it is

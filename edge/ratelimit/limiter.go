@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

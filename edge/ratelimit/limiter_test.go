@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
+	"github.com/guardyn-edge/guardyn/zone/filepaths"
 )
 
 // SetTarget parses the request target and the Host header as the client sent them. r.Host must

@@ -3,7 +3,7 @@ package simulator
 import (
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/decision"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -8,14 +8,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/edge/decision"
 	"github.com/guardyn-edge/guardyn/edge/rules"
-	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
-	"github.com/guardyn-edge/guardyn/internal/config/ruletest"
+	"github.com/guardyn-edge/guardyn/edge/sites"
 	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/filepaths"
+	"github.com/guardyn-edge/guardyn/zone/ruletest"
 )
 
 // describe returns the effect of a rule that is about to be applied. It adds any request header

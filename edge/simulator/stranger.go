@@ -5,11 +5,11 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/edge/decision"
 	"github.com/guardyn-edge/guardyn/edge/rules"
-	"github.com/guardyn-edge/guardyn/internal/config/ruletest"
+	"github.com/guardyn-edge/guardyn/edge/sites"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/ruletest"
 )
 
 // StrangerResult says what a zone's rules do with a stranger's request for a site's front page.

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/password"
+	"github.com/guardyn-edge/guardyn/edge/password"
 	"github.com/guardyn-edge/guardyn/edge/rules"
-	"github.com/guardyn-edge/guardyn/internal/protocol/events"
+	"github.com/guardyn-edge/guardyn/protocol/events"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/edge/capacity"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
 )
 
 // admit counts the request against the node's limits. If one is reached, it responds with 503 and

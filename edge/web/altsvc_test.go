@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -23,7 +23,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
 )
 
 func reservedAddress(t *testing.T) string {
@@ -40,7 +40,7 @@ func findProgram(t *testing.T, name, dir string) string {
 			return path
 		}
 	}
-	t.Fatalf("%s is not installed; run hack/need.sh %[1]s", name)
+	t.Fatalf("%s is not installed; run tools/scripts/need.sh %[1]s", name)
 	return ""
 }
 

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

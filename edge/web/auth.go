@@ -10,13 +10,13 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
-	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/edge/decision"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rules"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/edge/sites"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
 )
 
 // maxAuthBody limits the body of a denial, which is buffered.

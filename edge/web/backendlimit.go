@@ -4,9 +4,9 @@ import (
 	"net/http"
 	"net/netip"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
+	"github.com/guardyn-edge/guardyn/edge/capacity"
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/flow"
-	"github.com/guardyn-edge/guardyn/edge/internal/h2server"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
-	"github.com/guardyn-edge/guardyn/edge/internal/spool"
+	"github.com/guardyn-edge/guardyn/edge/http/flow"
+	"github.com/guardyn-edge/guardyn/edge/http/h2server"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
+	"github.com/guardyn-edge/guardyn/edge/http/spool"
 )
 
 // bodyTooLarge responds to a request whose body exceeds the limit.

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/edge/http1"
-	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
-	"github.com/guardyn-edge/guardyn/edge/internal/spool"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/edge/capacity"
+	"github.com/guardyn-edge/guardyn/edge/http/http1"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
+	"github.com/guardyn-edge/guardyn/edge/http/spool"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

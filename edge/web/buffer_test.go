@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
-	"github.com/guardyn-edge/guardyn/internal/testing/wat"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/wat"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
-	"github.com/guardyn-edge/guardyn/edge/http1"
-	"github.com/guardyn-edge/guardyn/edge/internal/h2server"
+	"github.com/guardyn-edge/guardyn/edge/http/h2server"
+	"github.com/guardyn-edge/guardyn/edge/http/http1"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

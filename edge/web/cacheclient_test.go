@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // TestClientsThatLeave: an answer comes to its end for as long as anybody wants it.

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/wat"
+	"github.com/guardyn-edge/guardyn/test/support/wat"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // stalledClient stops reading at the first byte of the body, until resume is closed.

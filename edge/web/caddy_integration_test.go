@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/config/password"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/password"
 )
 
 func TestIntegrationPasswordHashOfCaddy(t *testing.T) {
@@ -17,7 +17,7 @@ func TestIntegrationPasswordHashOfCaddy(t *testing.T) {
 	noError(t, err)
 	hash, err := exec.Command(filepath.Join(cache, "guardyn/bin/caddy"), "hash-password", "--plaintext", "ann's password").Output()
 	if err != nil {
-		t.Fatalf("%v; run hack/need.sh caddy", err)
+		t.Fatalf("%v; run tools/scripts/need.sh caddy", err)
 	}
 	hashes, err := password.ParseHtpasswd("ann:" + string(hash))
 	noError(t, err)

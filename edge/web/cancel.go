@@ -3,7 +3,7 @@ package web
 import (
 	"context"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/proxycache"
+	"github.com/guardyn-edge/guardyn/edge/proxycache"
 )
 
 // canceller detects that a response is no longer needed. That is usually when the client

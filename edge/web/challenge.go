@@ -3,7 +3,7 @@ package web
 import (
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/reachcheck"
+	"github.com/guardyn-edge/guardyn/protocol/reachcheck"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -7,12 +7,12 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
-	"github.com/guardyn-edge/guardyn/edge/internal/proxyheader"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/edge/capacity"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
+	"github.com/guardyn-edge/guardyn/edge/http/proxyheader"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/sys/socket"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
 )
 
 // connSet admits client connections across all listeners. It tracks them so that shutdown can also

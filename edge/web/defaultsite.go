@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/edge/decision"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
 )
 
 // siteFor returns the site that serves name: the default site, that of a port, or name itself.

@@ -22,7 +22,7 @@
 // trailers and their Trailer header are dropped (RFC 9110 §6.5.1). Response trailers are forwarded,
 // except framing headers and those reserved for the node.
 //
-// Package edge/http1 serves HTTP/1.1 clients, and edge/internal/h2server HTTP/2 clients.
+// Package edge/http/http1 serves HTTP/1.1 clients, and edge/http/h2server HTTP/2 clients.
 //
 // [Server.ServeHTTP3] serves HTTP/3 clients with quic-go.
 //
@@ -36,10 +36,10 @@
 //
 // # Structure
 //
-// Three packages under edge/internal do most of the work. decision evaluates the rules, proxycache
+// Three other packages do most of the work. decision evaluates the rules, proxycache
 // serves and fills the cache, and originclient sends requests to origins.
 //
 // # Limits
 //
-// [Config] documents the limits. Package edge/internal/capacity decides who gives way at them.
+// [Config] documents the limits. Package edge/capacity decides who gives way at them.
 package web

@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/edge/decision"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/balancer"
 )
 
 const htmlType = "text/html; charset=utf-8"

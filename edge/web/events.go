@@ -13,15 +13,15 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/guardyn-edge/guardyn/edge/decision"
 	"github.com/guardyn-edge/guardyn/edge/function"
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
-	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
 	"github.com/guardyn-edge/guardyn/edge/rules"
-	"github.com/guardyn-edge/guardyn/internal/protocol/events"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
-	"github.com/guardyn-edge/guardyn/internal/protocol/reachcheck"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/edge/sites"
+	"github.com/guardyn-edge/guardyn/protocol/events"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
+	"github.com/guardyn-edge/guardyn/protocol/reachcheck"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/events"
+	"github.com/guardyn-edge/guardyn/protocol/events"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -8,17 +8,17 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/capacity"
+	"github.com/guardyn-edge/guardyn/edge/decision"
 	"github.com/guardyn-edge/guardyn/edge/function"
-	"github.com/guardyn-edge/guardyn/edge/http1"
-	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/h2server"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
-	"github.com/guardyn-edge/guardyn/edge/internal/proxycache"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
-	"github.com/guardyn-edge/guardyn/edge/internal/spool"
+	"github.com/guardyn-edge/guardyn/edge/http/h2server"
+	"github.com/guardyn-edge/guardyn/edge/http/http1"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
+	"github.com/guardyn-edge/guardyn/edge/http/spool"
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/edge/proxycache"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
 )
 
 // client is the HTTP/1.1 connection or HTTP/2 stream of a request. It reports a disconnection more

@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/fastcgi"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/http/cgi"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
 )
 
 // produce gets a response from the function or origin. If a 304 does not match the cached object,
@@ -122,7 +122,7 @@ func (x *exchange) originFailed(call *originclient.Call, err error) {
 	if x.canceller.Cancelled() {
 		x.clientLeft()
 	}
-	if errors.Is(err, fastcgi.ErrTooLarge) {
+	if errors.Is(err, cgi.ErrTooLarge) {
 		x.failBody(http.StatusRequestHeaderFieldsTooLarge, "A header or the URL is too large for PHP.")
 		return
 	}

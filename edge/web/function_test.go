@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/function"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
-	"github.com/guardyn-edge/guardyn/internal/testing/wat"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/wat"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/internal/sys/originaddr"
-	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
+	"github.com/guardyn-edge/guardyn/edge/originaddr"
+	"github.com/guardyn-edge/guardyn/test/support/memnet"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

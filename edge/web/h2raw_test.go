@@ -12,7 +12,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
-	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/http/http1"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

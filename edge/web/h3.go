@@ -16,7 +16,7 @@ import (
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/flow"
+	"github.com/guardyn-edge/guardyn/edge/http/flow"
 )
 
 // QUIC limits. The windows are initial sizes. That of the connection bounds the memory, and grows only

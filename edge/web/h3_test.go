@@ -21,8 +21,8 @@ import (
 	"github.com/quic-go/quic-go/http3"
 	"github.com/quic-go/quic-go/testutils/simnet"
 
-	"github.com/guardyn-edge/guardyn/edge/http1"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/edge/http/http1"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

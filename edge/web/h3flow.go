@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/flow"
+	"github.com/guardyn-edge/guardyn/edge/http/flow"
 )
 
 // quicFlow applies package flow to a QUIC connection. quic-go sizes the windows, and never shrinks one.

@@ -17,7 +17,7 @@ import (
 	"github.com/quic-go/quic-go/testutils/simnet"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
+	"github.com/guardyn-edge/guardyn/test/support/memnet"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

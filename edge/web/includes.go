@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/ssi"
+	"github.com/guardyn-edge/guardyn/edge/decision"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/edge/ssi"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
 )

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient/origintest"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient/origintest"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/proxyheader"
+	"github.com/guardyn-edge/guardyn/edge/http/proxyheader"
 )
 
 // listener accepts clients' connections.

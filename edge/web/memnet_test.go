@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
-	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
+	"github.com/guardyn-edge/guardyn/test/support/memnet"
 )
 
 // memoryTest is a test whose context carries an in-memory network. The helpers that start nodes and

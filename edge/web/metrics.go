@@ -14,12 +14,12 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"github.com/guardyn-edge/guardyn/edge/http1"
-	"github.com/guardyn-edge/guardyn/edge/internal/h2server"
-	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/edge/http/h2server"
+	"github.com/guardyn-edge/guardyn/edge/http/http1"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rules"
-	"github.com/guardyn-edge/guardyn/internal/protocol/events"
+	"github.com/guardyn-edge/guardyn/edge/sites"
+	"github.com/guardyn-edge/guardyn/protocol/events"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

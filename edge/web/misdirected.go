@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
 )
 
 // overTLS checks a TLS request against its view, which may be newer than the handshake's. The host

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/edge/http1"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient/origintest"
+	"github.com/guardyn-edge/guardyn/edge/http/http1"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient/origintest"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -18,8 +18,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/health"
+	"github.com/guardyn-edge/guardyn/edge/originaddr"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
-	"github.com/guardyn-edge/guardyn/internal/sys/originaddr"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -3,7 +3,7 @@ package web
 import (
 	"net"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
 )
 
 // pinsOf returns the pins of a connection that one of the server's listeners accepted, or nil.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/sys/originaddr"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/edge/originaddr"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // Each case has its own resolv.conf, and a network with only loopback. The first name server knows

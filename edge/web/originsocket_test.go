@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/edge/health"
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
-	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
+	"github.com/guardyn-edge/guardyn/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

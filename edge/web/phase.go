@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/edge/decision"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -11,14 +11,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
-	"github.com/guardyn-edge/guardyn/edge/internal/phproot"
-	"github.com/guardyn-edge/guardyn/edge/internal/sites"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/edge/decision"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
+	"github.com/guardyn-edge/guardyn/edge/phproot"
+	"github.com/guardyn-edge/guardyn/edge/sites"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
 )
 
 // phpRequest is what a request means in its PHP application.

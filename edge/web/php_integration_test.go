@@ -23,7 +23,7 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

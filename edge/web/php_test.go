@@ -14,10 +14,10 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/health"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient/origintest"
-	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient/origintest"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
+	"github.com/guardyn-edge/guardyn/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

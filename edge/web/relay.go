@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/http1"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
-	"github.com/guardyn-edge/guardyn/edge/internal/spool"
+	"github.com/guardyn-edge/guardyn/edge/http/http1"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
+	"github.com/guardyn-edge/guardyn/edge/http/spool"
 	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 )
 

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/edge/decision"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
 	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
 )
 
 // repeater implements traffic.Proxy.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge/rules"
-	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/internal/syntax/placeholder"
+	"github.com/guardyn-edge/guardyn/protocol/events"
 )
 
 // repetitionID is the ID of the node's own requests. A random one would be a difference in every comparison.

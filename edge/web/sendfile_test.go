@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/compress"
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/edge/http/compress"
+	"github.com/guardyn-edge/guardyn/protocol/fair"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/password"
-	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/edge/decision"
+	"github.com/guardyn-edge/guardyn/edge/password"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/edge/sites"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 )
 

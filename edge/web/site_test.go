@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

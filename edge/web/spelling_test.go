@@ -15,10 +15,10 @@ import (
 	"github.com/go-json-experiment/json"
 	"golang.org/x/net/idna"
 
-	"github.com/guardyn-edge/guardyn/internal/config/rulecheck"
 	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/lint"
 )
 
 // spellings generates rules and the requests that their authors had in mind.
@@ -121,10 +121,10 @@ func TestBlockRuleMatchesItsLiteralOrIsReported(t *testing.T) {
 			z.Ceilings.RequestRate = 1_000_000
 		})
 		n.publish(z)
-		findings := rulecheck.Check(z, expr.Check)
+		findings := lint.Rules(z, expr.Check)
 		if status := n.ask("GET", c.host, c.target, c.header).status; status == http.StatusForbidden {
 			blocked++
-		} else if !slices.ContainsFunc(findings, func(f rulecheck.Finding) bool { return f.Code == rulecheck.NeverMatches }) {
+		} else if !slices.ContainsFunc(findings, func(f lint.RuleFinding) bool { return f.Code == lint.NeverMatches }) {
 			t.Errorf("%+v: status %d, findings %v", c, status, findings)
 		}
 		if status := n.ask("GET", "www.example.com", "/-?-").status; status != http.StatusOK && len(c.literal) > 1 {
@@ -154,7 +154,7 @@ func TestPrefixRecipeProtectsWhatItRoutes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if findings := rulecheck.Check(z, expr.Check); findings != nil {
+	if findings := lint.Rules(z, expr.Check); findings != nil {
 		t.Errorf("the recipe has warnings: %v", findings)
 	}
 	n := startNode(t)

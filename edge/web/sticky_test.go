@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/edge/http1"
-	"github.com/guardyn-edge/guardyn/edge/internal/h2server"
+	"github.com/guardyn-edge/guardyn/edge/http/h2server"
+	"github.com/guardyn-edge/guardyn/edge/http/http1"
 )
 
 // headersTooLarge reports whether an HTTP/2 or HTTP/3 request exceeds the header limits.

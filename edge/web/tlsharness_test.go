@@ -17,7 +17,7 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/armor"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

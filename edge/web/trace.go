@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/function"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/zone"

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/http/http1"
 )
 
 // W3C Trace Context header names in canonical form.

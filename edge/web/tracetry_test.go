@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/flow"
+	"github.com/guardyn-edge/guardyn/edge/http/flow"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"weak"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 func startTunnelNode(t *testing.T, configure func(*Config)) *memoryNode {

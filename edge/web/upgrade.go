@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/edge/http1"
-	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/http/http1"
+	"github.com/guardyn-edge/guardyn/edge/http/originclient"
 )
 
 // upgradeOffer returns the Upgrade header to forward for r, or "" (RFC 9110 §7.8). A WebSocket

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
 )
 
 // beginVisit reports the request to the traffic recorder, before any header is removed.

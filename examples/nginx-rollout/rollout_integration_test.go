@@ -14,8 +14,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // server is one nginx and its agent.

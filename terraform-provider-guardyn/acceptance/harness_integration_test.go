@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
 	"github.com/guardyn-edge/guardyn/terraform-provider-guardyn/internal/provider"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 // The programs and the OpenTofu configuration that all tests share.
@@ -48,7 +48,7 @@ func install(dir string) (err error) {
 		}
 		cache, _ := os.UserCacheDir()
 		if tofu, err = exec.LookPath(filepath.Join(cache, "guardyn/tofu/bin/tofu")); err != nil {
-			return errors.New("tofu is missing; install it with hack/need.sh tofu")
+			return errors.New("tofu is missing; install it with tools/scripts/need.sh tofu")
 		}
 	}
 	gdn, cliConfig = filepath.Join(dir, "gdn"), filepath.Join(dir, "tofurc")

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/config/kinds"
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
-	"github.com/guardyn-edge/guardyn/internal/testing/wat"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/wat"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
 
 // importIDs has the resources of testdata/updated.tf.

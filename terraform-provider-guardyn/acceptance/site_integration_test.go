@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 func TestIntegrationUnknownKeyIsAnError(t *testing.T) {

@@ -13,9 +13,10 @@ import (
 )
 
 func TestServicesAssertNoStore(t *testing.T) {
+	services := []string{"controlplane", "protocol", "zone", "internal", "cmd/gdn/host"}
 	files(t, func(rel string, body []byte) {
 		if !strings.HasSuffix(rel, ".go") || strings.HasSuffix(rel, "_test.go") ||
-			!within(rel, "internal") && !within(rel, "cmd/gdn/internal/host") {
+			!slices.ContainsFunc(services, func(dir string) bool { return within(rel, dir) }) {
 			return
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), rel, body, parser.SkipObjectResolution)
@@ -51,7 +52,7 @@ func TestOnePipelinePublishes(t *testing.T) {
 	}
 	found := map[string]bool{}
 	files(t, func(rel string, body []byte) {
-		if !isSource(rel) || path.Dir(rel) != "internal/controlplane/publish" {
+		if !isSource(rel) || path.Dir(rel) != "controlplane/publish" {
 			return
 		}
 		for text, allowed := range onlyIn {

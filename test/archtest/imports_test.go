@@ -14,46 +14,40 @@ import (
 
 const module = "github.com/guardyn-edge/guardyn"
 
-// layers maps each layer to the other layers that it may depend on, directly or indirectly. A
-// package belongs to the layer with the longest path that contains it.
-//
-// Every layer may import the shared packages in "internal", but inherits their dependencies. For
-// example, edge cannot use one that imports seal.
+// layers maps each folder to the others that it may depend on, directly or indirectly. A package
+// belongs to the folder with the longest path that contains it. docs/internals/architecture.md has
+// the same table.
 var layers = map[string][]string{
-	"zone":     {},
-	"snapshot": {"zone"},
-	"seal":     {"snapshot", "zone"},
-	"barrier":  {},
-	"internal": {"barrier", "seal", "snapshot", "zone"},
+	"internal": {},
+	"barrier":  {"internal"},
+	"zone":     {"internal"},
+	"snapshot": {"zone", "barrier", "internal"},
+	"seal":     {"snapshot", "zone", "barrier", "internal"},
+	"protocol": belowProtocol,
 
-	"bridge": {"barrier"},
-	"edge":   {"snapshot", "zone"},
-	"node":   {"barrier", "seal", "snapshot", "zone"},
+	"api/client":   fromProtocol,
+	"api":          append([]string{"api/client"}, fromProtocol...),
+	"node":         fromProtocol,
+	"bridge":       {"protocol", "barrier", "internal"},
+	"edge":         {"protocol", "snapshot", "zone", "barrier", "internal"},
+	"controlplane": append([]string{"api/client"}, fromProtocol...),
 
-	"internal/controlplane": {"barrier", "seal", "snapshot", "zone"},
-	"store":                 {"internal/controlplane", "barrier", "seal", "snapshot", "zone"},
-
-	"api/internal/httpapi": {},
-	"api/client":           {"api/internal/httpapi", "snapshot", "zone"},
-	"api": {
-		"api/client", "api/internal/httpapi", "internal/controlplane",
-		"barrier", "seal", "snapshot", "zone",
-	},
-
-	"cmd":                            product,
-	"internal/testing":               product,
-	"test":                           append([]string{"internal/testing"}, product...),
-	"tools":                          append([]string{"internal/testing"}, product...),
-	"cmd/gdn/internal/fleettest/rig": append([]string{"cmd", "internal/testing"}, product...),
-	"examples":                       {},
-	"examples/nginx-rollout":         {"barrier"},
+	"cmd":                    product,
+	"test":                   append([]string{"cmd"}, product...),
+	"tools":                  append([]string{"cmd", "test"}, product...),
+	"examples":               {"internal"},
+	"examples/nginx-rollout": {"barrier", "internal"},
 }
 
-// product lists the layers that gdn is built from.
-var product = []string{
-	"api", "api/client", "api/internal/httpapi", "barrier", "bridge", "edge",
-	"internal/controlplane", "node", "seal", "snapshot", "store", "zone",
-}
+var (
+	belowProtocol = []string{"seal", "snapshot", "zone", "barrier", "internal"}
+	fromProtocol  = append([]string{"protocol"}, belowProtocol...)
+	// product lists the folders that gdn is built from.
+	product = append([]string{"api", "api/client", "node", "bridge", "edge", "controlplane"}, fromProtocol...)
+)
+
+// internalFolders lists the folders of internal. Each may depend only on later ones.
+var internalFolders = []string{"syntax", "text", "sys"}
 
 // independent lists groups of packages whose members must not depend on each other.
 var independent = [][]string{
@@ -61,18 +55,21 @@ var independent = [][]string{
 	{"barrier/dynamo", "barrier/memory", "barrier/remote", "barrier/sim", "barrier/slotfile", "barrier/sqlstore"},
 	{"bridge/host", "bridge/lease", "bridge/mqtt", "bridge/nats", "bridge/route", "bridge/webhook"},
 	{"bridge/host", "bridge/run"},
-	{"cmd/gdn/internal/console", "store"},
+	{"cmd/gdn/console", "controlplane/store"},
+	{"controlplane/api", "controlplane/store"},
+	{"cmd/gdn/host/edgehost", "controlplane"},
 	{cli + "accesscmd", cli + "bridgecmd", cli + "publishcmd", cli + "servercmd"},
 	{cli + "accesscmd", cli + "bridgecmd", cli + "fleetcmd", cli + "sitecmd", cli + "zonecmd"},
 	{cli + "servercmd", cli + "sitecmd", cli + "zonecmd"},
 }
 
-const cli = "cmd/gdn/internal/cli/"
+const cli = "cmd/gdn/cli/"
 
 // controlPlane lists the control plane's packages. Each may depend only on earlier ones.
 var controlPlane = []string{
 	"model", "access", "live", "change", "dnsupdate", "edit", "fleet", "refused",
-	"rollout", "build", "history", "turn", "publish", "autopublish", "filesync", "liveedit", "status", "undo", "timeline", "regression", "alert", "delegation", "authority",
+	"rollout", "build", "history", "publish", "autopublish", "filesync", "liveedit", "status", "undo", "timeline", "regression", "alert", "delegation", "authority",
+	"api", "store",
 }
 
 // never lists dependencies that the packages in a directory must not have, even indirectly.
@@ -82,37 +79,40 @@ var never = map[string][]string{
 		"github.com/prometheus/client_golang/prometheus",
 		"github.com/danielgtaylor/huma/v2",
 	},
-	"zone":                  {"database/sql", "net/http"},
-	"snapshot":              {"database/sql", "net/http"},
-	"internal/controlplane": {"database/sql"},
-	"node":                  {"database/sql"},
-	"edge":                  {"database/sql"},
-	"api":                   {"database/sql"},
+	"zone":         {"database/sql"},
+	"snapshot":     {"database/sql", "net/http"}, // this covers package zone too
+	"controlplane": {"database/sql"},
+	"node":         {"database/sql"},
+	"edge":         {"database/sql"},
+	"api":          {"database/sql"},
 }
+
+// exceptions lists the directories to which a rule of never does not apply.
+var exceptions = map[string]string{"controlplane/store": "database/sql"}
 
 // only maps a library to the directories that may import it. Test support may import any library.
 var only = map[string][]string{
-	"github.com/spf13/cobra":   {"cmd/gdn/internal/cli"},
-	"github.com/coder":         {"cmd/gdn/internal/host/devfleet", "examples", "bridge/mqtt", "tools/peerbench"},
-	"github.com/jackc/pgx":     {"store", "barrier/sqlstore", "internal/sys/sqlconn"},
+	"github.com/spf13/cobra":   {"cmd/gdn/cli"},
+	"github.com/coder":         {"cmd/gdn/host/devfleet", "examples", "bridge/mqtt", "tools/peerbench"},
+	"github.com/jackc/pgx":     {"controlplane/store", "barrier/sqlstore", "internal/sys/sqlconn"},
 	"github.com/aws":           {"barrier/dynamo", "bridge/source/dynamosource", "internal/sys/dynamoconn"},
-	"modernc.org/sqlite":       {"store", "barrier/sqlstore", "internal/sys/sqlconn"},
+	"modernc.org/sqlite":       {"controlplane/store", "barrier/sqlstore", "internal/sys/sqlconn"},
 	"github.com/pressly/goose": {"internal/sys/sqlconn"},
-	"github.com/danielgtaylor": {"api"},
+	"github.com/danielgtaylor": {"controlplane/api"},
 	"go.opentelemetry.io":      {"internal/sys/telemetry"},
 	"cel.dev/cel-go":           {"internal/syntax/expr", "edge/rules", "bridge/expression"},
 	"github.com/tetratelabs":   {"snapshot", "zone", "edge/function"},
-	"github.com/klauspost":     {"seal", "edge/internal/compress"},
-	"github.com/andybalholm":   {"edge/internal/compress"},
+	"github.com/klauspost":     {"seal", "edge/http/compress"},
+	"github.com/andybalholm":   {"edge/http/compress"},
 	"github.com/eclipse":       {"bridge/mqtt", "tools/peerbench"},
 	"github.com/nats-io":       {"bridge/nats"},
 	"github.com/gaissmai/bart": {"edge"},
 	"github.com/maypok86":      {"edge/cache"},
 	"github.com/quic-go":       {"edge/web", "tools/peerbench"},
-	"github.com/pires":         {"edge/internal/proxyheader"},
-	"github.com/tg123":         {"edge/internal/password"},
-	"github.com/dunglas":       {"edge/cache", "edge/internal/h2server"},
-	"go.yaml.in/yaml":          {"cmd/gdn/internal/cli", "internal/config/zoneimport", "internal/text/strictyaml"},
+	"github.com/pires":         {"edge/http/proxyheader"},
+	"github.com/tg123":         {"edge/password"},
+	"github.com/dunglas":       {"edge/cache", "edge/http/h2server"},
+	"go.yaml.in/yaml":          {"cmd/gdn/cli", "zone/zoneimport", "internal/text/strictyaml"},
 	"github.com/rogpeppe":      {},
 	"github.com/cockroachdb":   {"barrier/barriertest"},
 	"pgregory.net/rapid":       {},
@@ -180,7 +180,7 @@ func violations(all []goPackage) []string {
 		if !ok {
 			continue
 		}
-		if layerOf(from) == "" {
+		if layerOf(from) == "" || within(from, "internal") && internalRank(from) < 0 {
 			bad = append(bad, from+" belongs to no layer: move it, or add a layer")
 			continue
 		}
@@ -201,6 +201,11 @@ func violations(all []goPackage) []string {
 func mayDependOn(from, importPath string) bool {
 	to, ours := own(importPath)
 	if !ours {
+		for dir, allowed := range exceptions {
+			if within(from, dir) && importPath == allowed {
+				return true
+			}
+		}
 		for dir, forbidden := range never {
 			if within(from, dir) && slices.Contains(forbidden, importPath) {
 				return false
@@ -216,16 +221,24 @@ func mayDependOn(from, importPath string) bool {
 		}
 	}
 	position := func(rel string) int {
-		return slices.Index(controlPlane, strings.TrimPrefix(rel, "internal/controlplane/"))
+		return slices.Index(controlPlane, strings.TrimPrefix(rel, "controlplane/"))
 	}
 	if i := position(from); i >= 0 && position(to) > i {
 		return false
 	}
+	if internalRank(to) >= 0 && internalRank(to) < internalRank(from) {
+		return false
+	}
 	source, target := layerOf(from), layerOf(to)
-	if target == "internal/testing" && isTestSupport(from) {
+	if within(to, "test/support") && isTestSupport(from) {
 		return true
 	}
-	return target == source || target == "internal" || slices.Contains(layers[source], target)
+	return target == source || slices.Contains(layers[source], target)
+}
+
+// internalRank returns the index of a package's folder in internalFolders, or -1.
+func internalRank(rel string) int {
+	return slices.IndexFunc(internalFolders, func(dir string) bool { return within(rel, "internal/"+dir) })
 }
 
 func mayImportLibrary(from, importPath string) bool {
@@ -242,12 +255,39 @@ func mayImportLibrary(from, importPath string) bool {
 
 // isTestSupport reports whether a package exists only for tests.
 func isTestSupport(rel string) bool {
-	return within(rel, "internal/testing") || rel == "store/storetest" || path.Base(rel) == "rig"
+	return within(rel, "test/support") || rel == "controlplane/store/storetest" || path.Base(rel) == "rig"
 }
 
 func TestImportsPointOneWay(t *testing.T) {
 	for _, v := range violations(list(t)) {
 		t.Error(v)
+	}
+}
+
+// Each row has what the folder must not import, although Go would allow it.
+func TestTableOfFoldersIsEnforced(t *testing.T) {
+	const hosts = "cmd controlplane edge bridge node api api/client "
+	for from, forbidden := range map[string]string{
+		"cmd":          "test tools",
+		"controlplane": "cmd edge bridge node api",
+		"edge":         "cmd controlplane bridge node api api/client seal",
+		"bridge":       "cmd controlplane edge node api api/client seal snapshot zone",
+		"node":         "cmd controlplane edge bridge api api/client",
+		"api":          "cmd controlplane edge bridge node",
+		"api/client":   "cmd controlplane edge bridge node api",
+		"protocol":     hosts,
+		"seal":         hosts + "protocol",
+		"snapshot":     hosts + "protocol seal",
+		"zone":         hosts + "protocol seal snapshot barrier",
+		"barrier":      hosts + "protocol seal snapshot zone",
+		"internal":     hosts + "protocol seal snapshot zone barrier",
+	} {
+		for to := range strings.FieldsSeq(forbidden + " test/support") {
+			planted := goPackage{ImportPath: module + "/" + from + "/new", Deps: []string{module + "/" + to + "/other"}}
+			if len(violations([]goPackage{planted})) != 1 {
+				t.Errorf("%s may import %s", from, to)
+			}
+		}
 	}
 }
 
@@ -261,25 +301,23 @@ func TestViolationsAreSeen(t *testing.T) {
 		want bool
 	}{
 		{"zone imports a library", p("zone", "github.com/miekg/dns"), false},
-		{"zone imports snapshot", p("zone", module+"/snapshot"), true},
-		{"an adapter imports another", p("api", module+"/store"), true},
+		{"an adapter imports another", p("controlplane/api", module+"/controlplane/store"), true},
 		{"edge/dns imports web", p("edge/dns", module+"/edge/web"), true},
 		{"edge/dns imports the view", p("edge/dns", module+"/edge"), false},
-		{"edge reaches seal", p("edge", module+"/seal"), true},
-		{"the control plane opens a database", p("internal/controlplane/edit", "database/sql"), true},
-		{"yaml in the control plane", p("internal/controlplane/edit", "go.yaml.in/yaml/v3"), true},
-		{"store's suite", p("store/storetest", module+"/internal/controlplane"), false},
-		{"a new shared package", p("internal/config/new", module+"/zone", module+"/internal/durable"), false},
-		{"a shared package imports an adapter", p("internal/config/new", module+"/store"), true},
-		{"a shared package imports the control plane", p("internal/config/new", module+"/internal/controlplane/model"), true},
-		{"the barrier reaches zone", p("barrier/slotfile", module+"/internal/durable", module+"/zone"), true},
-		{"the control plane imports its store", p("internal/controlplane/edit", module+"/store"), true},
-		{"the control plane imports backwards", p("internal/controlplane/edit", module+"/internal/controlplane/fleet"), true},
+		{"a service opens a database", p("controlplane/edit", "database/sql"), true},
+		{"the store opens a database", p("controlplane/store", "database/sql"), false},
+		{"yaml in the control plane", p("controlplane", "go.yaml.in/yaml/v3"), true},
+		{"store's suite", p("controlplane/store/storetest", module+"/test/support/testpg"), false},
+		{"a new operation on zones", p("zone/new", module+"/zone", module+"/internal/sys/durable"), false},
+		{"a service imports the store", p("controlplane/edit", module+"/controlplane/store"), true},
+		{"the control plane imports backwards", p("controlplane/edit", module+"/controlplane/fleet"), true},
+		{"a node imports the control plane", p("cmd/gdn/host/edgehost", module+"/controlplane/model"), true},
 		{"server commands import publishing ones", p(cli+"servercmd", module+"/"+cli+"publishcmd"), true},
 		{"site commands import server ones", p(cli+"sitecmd", module+"/"+cli+"servercmd"), true},
 		{"zone commands import site ones", p(cli+"zonecmd", module+"/"+cli+"sitecmd"), true},
 		{"fleet commands import server ones", p(cli+"fleetcmd", module+"/"+cli+"servercmd"), false},
-		{"gdn imports test support", p("cmd/gdn", module+"/internal/testing/testpg"), true},
+		{"text imports syntax", p("internal/text/new", module+"/internal/syntax/expr"), true},
+		{"a package outside the folders of internal", p("internal/new"), true},
 		{"a package outside every layer", p("util"), true},
 	}
 	for _, tt := range tests {

@@ -11,24 +11,27 @@ import (
 // elsewhere lists, by package, the edge's bounds that need no row of their own in limits.md. Each is
 // covered by another row or page, or applies only within one message.
 var elsewhere = map[string]string{
-	"edge":       "maxErrors",                                                                                   // of one error's text
-	"edge/dns":   "maxKeyTTL maxLabel maxSignedTTL maxSignedExpire maxSignedRefresh maxSigningWaits maxPointer", // of the format
-	"edge/rrset": "MaxName maxLabel",                                                                            // of the format
-	"edge/probe": "maxControlLag maxDetail maxGroupedSubjects maxRepeating",
-	"edge/web":   "maxFetches maxTold maxWrite",
+	"edge":                 "maxErrors",                                                                                   // of one error's text
+	"edge/dns":             "maxKeyTTL maxLabel maxSignedTTL maxSignedExpire maxSignedRefresh maxSigningWaits maxPointer", // of the format
+	"edge/rrset":           "MaxName maxLabel",                                                                            // of the format
+	"edge/safeguard/probe": "maxControlLag maxDetail maxGroupedSubjects maxRepeating",
+	"edge/alias":           "maxFileSize maxRefresh maxRetry maxUnusedAge",
+	"edge/originaddr":      "maxFailures",
+	"edge/releases":        "maxEarlier maxStateSize",
+	"edge/web":             "maxFetches maxTold maxWrite",
 
-	"internal/safeguard/filesample":  "maxFiles maxDirectories maxEntries maxListed",
-	"edge/internal/h2server":         "maxBudget maxIdleWorkers",
-	"edge/simulator":                 "maxOwnRedirects",
-	"edge/internal/password":         "maxRest",
-	"internal/safeguard/shape":       "maxDepth maxName",
-	"edge/internal/compress":         "maxBodies maxStreams maxZstdWindow", // docs/reference/limits.md, under Compression
-	"edge/internal/decision":         "maxAliases",
-	"edge/internal/safeguard/replay": "maxPath maxRedirects maxNoiseEvery maxPartners maxParts maxTimedUpload",
-	"edge/internal/safeguard/traffic": "MaxBodyTime MaxReplyBody MaxRepeated maxAliasHops maxGroupLength maxHeaderBytes maxIdleDecays maxOpen " +
+	"edge/safeguard/filesample": "maxFiles maxDirectories maxEntries maxListed",
+	"edge/http/h2server":        "maxBudget maxIdleWorkers",
+	"edge/simulator":            "maxOwnRedirects",
+	"edge/password":             "maxRest",
+	"edge/safeguard/shape":      "maxDepth maxName",
+	"edge/http/compress":        "maxBodies maxStreams maxZstdWindow", // docs/reference/limits.md, under Compression
+	"edge/decision":             "maxAliases",
+	"edge/safeguard/replay":     "maxPath maxRedirects maxNoiseEvery maxPartners maxParts maxTimedUpload",
+	"edge/safeguard/traffic": "MaxBodyTime MaxReplyBody MaxRepeated maxAliasHops maxGroupLength maxHeaderBytes maxIdleDecays maxOpen " +
 		"maxPressure maxRemembered maxSharedLimits maxShift maxStanding maxWatchGroups",
-	"edge/internal/originclient": "MaxInlineBody maxSweep",
-	"edge/internal/proxycache":   "maxDiscard maxRounds",
+	"edge/http/originclient": "MaxInlineBody maxSweep",
+	"edge/proxycache":        "maxDiscard maxRounds",
 }
 
 // ownPages lists the packages that this test skips, because limits.md has a separate table for each.
@@ -63,13 +66,14 @@ func TestBoundsOfTheEdgeAreLimits(t *testing.T) {
 			all = append(all, "edge/"+filepath.Base(d))
 		}
 	}
-	inner, err := os.ReadDir(filepath.Join(top(t), "edge", "internal"))
+	inner, err := os.ReadDir(filepath.Join(top(t), "edge", "http"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, d := range inner {
-		all = append(all, "edge/internal/"+d.Name())
+		all = append(all, "edge/http/"+d.Name())
 	}
+	all = append(all, "edge/safeguard/probe")
 	for _, dir := range all {
 		for _, name := range s.bounds(dir) {
 			if !known[dir+" "+name] {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testplan"
+	"github.com/guardyn-edge/guardyn/test/support/testplan"
 )
 
 func findTests(t *testing.T, repository fs.FS) []testplan.Test {
@@ -50,7 +50,7 @@ func TestEveryTestIsRun(t *testing.T) {
 	for _, name := range neverRun(findTests(t, os.DirFS(top(t)))) {
 		if !slices.Contains(runByHand, name) {
 			t.Errorf("neither .ci/run nor make release-check runs %s: correct its name or build "+
-				"constraint, or select it in internal/testing/testplan", name)
+				"constraint, or select it in test/support/testplan", name)
 		}
 	}
 }
@@ -133,7 +133,7 @@ func TestVariantsAreDetected(t *testing.T) {
 
 // One test inside a package makes Go compile it again, with every test helper that imports it.
 func TestLargePackagesHaveOnlyExternalTests(t *testing.T) {
-	large := []string{"cmd/gdn/internal/console", "cmd/gdn/internal/host/controlhost"}
+	large := []string{"cmd/gdn/console", "cmd/gdn/host/controlhost"}
 	external := regexp.MustCompile(`(?m)^package \w+_test$`)
 	files(t, func(rel string, body []byte) {
 		dir := path.Dir(rel)

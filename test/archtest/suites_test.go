@@ -59,7 +59,7 @@ func suiteProblems(name string, body []byte) (problems []string) {
 		}
 	}
 	for _, spec := range file.Imports {
-		if spec.Name != nil && spec.Path.Value == `"`+module+`/internal/testing/suite"` {
+		if spec.Name != nil && spec.Path.Value == `"`+module+`/test/support/suite"` {
 			problems = append(problems, "do not rename the suite import: its users are found by that name")
 		}
 	}
@@ -90,7 +90,7 @@ func TestSuiteProblemsAreDetected(t *testing.T) {
 		{"a_test.go", plain + "func TestIntegrationA() {}"},
 		{"a_test.go", "//go:build slow\n\n" + plain},
 		{"a_test.go", plain + "var c = exec.Command(\"dig\")"},
-		{"a_test.go", plain + `import s "` + module + `/internal/testing/suite"`},
+		{"a_test.go", plain + `import s "` + module + `/test/support/suite"`},
 	} {
 		if got := suiteProblems(tt.name, []byte(tt.body)); len(got) != 1 {
 			t.Errorf("%s with %q: got %q, want one problem", tt.name, tt.body, got)

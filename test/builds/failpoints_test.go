@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
-	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
+	"github.com/guardyn-edge/guardyn/test/support/testbuild"
 )
 
 func TestPlainBuildHasNone(t *testing.T) {

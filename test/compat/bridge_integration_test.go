@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/bridge/host"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // runBridge starts a bridge process, and returns a function that reads its status.

@@ -18,9 +18,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/host"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testnats"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testnats"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // bridgeSite is the processes of one bridge between two Mosquitto brokers and a NATS server, with default

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testdynamo"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testdynamo"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 // loadPostgres recreates the fixture's database without using gdn.

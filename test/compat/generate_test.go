@@ -19,12 +19,12 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
-	"github.com/guardyn-edge/guardyn/internal/testing/testdynamo"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpasskey"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
-	"github.com/guardyn-edge/guardyn/internal/testing/wat"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/testdynamo"
+	"github.com/guardyn-edge/guardyn/test/support/testpasskey"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/wat"
 )
 
 // TestGenerate rewrites the interface and the stored data of the last release. The fixtures of older

@@ -23,7 +23,7 @@ var promised = regexp.MustCompile(
 func TestIntegrationGoAPI(t *testing.T) {
 	t.Parallel()
 	bin, err := lastRelease.cached("apidiff-"+apidiffVersion, func(path string) error {
-		_, err := tool(moduleRoot, "hack/go-install.sh", path, "golang.org/x/exp/cmd/apidiff@"+apidiffVersion)
+		_, err := tool(moduleRoot, "tools/scripts/go-install.sh", path, "golang.org/x/exp/cmd/apidiff@"+apidiffVersion)
 		return err
 	})
 	check(t, err)

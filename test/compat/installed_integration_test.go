@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 // installed is a standalone server whose package is installed below its own directory. It begins as

@@ -22,8 +22,8 @@ var codeSections = []struct {
 	{"reference/nginx-caddy.md", "Verification", `siteverify/\w+\.go`, nil},
 	{"reference/zone-files.md", "Verification", `zoneverify/\w+\.go`, nil},
 	{"reference/zone-files.md", "Warnings", `zone/zonefile\w*\.go`, nil},
-	{"reference/zone-configuration.md", "Site options", `sitecheck/\w+\.go`, nil},
-	{"reference/urls.md", "Literals in rules", `rulecheck/\w+\.go`, nil},
+	{"reference/zone-configuration.md", "Site options", `lint/sitecheck\.go`, nil},
+	{"reference/urls.md", "Literals in rules", `lint/(rulecheck|parameters|quantifier|rewrite)\.go`, nil},
 	{"spec/rollout.md", "Errors", `barrier/errors\.go`, nil},
 }
 

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 func (r release) hasCurrentSchema(t *testing.T) bool {
 	migrations := func(root string) int {
-		files, err := os.ReadDir(filepath.Join(root, "store/migrations/sqlite"))
+		files, err := os.ReadDir(filepath.Join(root, "controlplane/store/migrations/sqlite"))
 		check(t, err)
 		return len(files)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testpasskey"
+	"github.com/guardyn-edge/guardyn/test/support/testpasskey"
 )
 
 // passkeyOwner is the user whose passkey a fixture has in passkey.json.

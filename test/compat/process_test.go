@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
-	"github.com/guardyn-edge/guardyn/internal/testing/testdynamo"
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testbuild"
+	"github.com/guardyn-edge/guardyn/test/support/testdynamo"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"github.com/miekg/dns"
 	_ "modernc.org/sqlite"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // waitingNames has the name that each waiting change of generateQueue adds.

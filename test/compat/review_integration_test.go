@@ -9,7 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 const reviewedModule = `

@@ -14,8 +14,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testacme"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // The fixture's contexts name this directory and address in place of the real ones.

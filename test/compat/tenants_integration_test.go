@@ -8,7 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 // The second release, which did not verify zones, fills a database for three tenants.

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// findTofu looks in PATH, and then where hack/need.sh installs OpenTofu.
+// findTofu looks in PATH, and then where tools/scripts/need.sh installs OpenTofu.
 func findTofu(t testing.TB) string {
 	cache, err := os.UserCacheDir()
 	check(t, err)
@@ -20,7 +20,7 @@ func findTofu(t testing.TB) string {
 			return path
 		}
 	}
-	t.Fatal("tofu is missing; install it with hack/need.sh tofu")
+	t.Fatal("tofu is missing; install it with tools/scripts/need.sh tofu")
 	return ""
 }
 

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // wayBack returns the commands of the manual's procedure.

@@ -27,9 +27,9 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/source/filesource"
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // layout is the part of a cohort's document that the tests change.

@@ -29,7 +29,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/host"
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/bridge/source/filesource"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
 )
 
 func TestIntegrationSlowLinkFromStream(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
 )
 
 // soak runs the scenarios at full size. Packages mqtt and nats do that in virtual time.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/bridge/run"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
 )
 
 // oneAddress returns an address that leads each new connection to the broker stored in the result,

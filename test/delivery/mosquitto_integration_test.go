@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
 )
 
 func mosquitto(t testing.TB, config ...string) *testmosquitto.Broker {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 // rabbitMQ starts a server with the MQTT plugin and returns its MQTT address.
@@ -20,7 +20,7 @@ func rabbitMQ(t *testing.T) string {
 	check(t, err)
 	bin, dir := filepath.Join(cache, "guardyn", "rabbitmq", "bin"), t.TempDir()
 	if _, err := os.Stat(bin); err != nil {
-		t.Fatal("RabbitMQ is not installed: run hack/need.sh rabbitmq")
+		t.Fatal("RabbitMQ is not installed: run tools/scripts/need.sh rabbitmq")
 	}
 	port := func() string { _, port, _ := net.SplitHostPort(testmosquitto.FreeAddr(t)); return port }
 	addr := testmosquitto.FreeAddr(t)

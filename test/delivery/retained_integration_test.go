@@ -16,7 +16,7 @@ import (
 	"github.com/eclipse/paho.golang/paho"
 
 	"github.com/guardyn-edge/guardyn/bridge/run"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
 )
 
 // retainMany gives a broker n retained topics, whose payloads are their numbers.

@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/guardyn-edge/guardyn/bridge/session"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
 )
 
 // reducedSize is the message size limit of brokers that have one.

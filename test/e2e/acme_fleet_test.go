@@ -18,7 +18,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
+	"github.com/guardyn-edge/guardyn/test/support/testacme"
 )
 
 func must[T any](v T, err error) T {

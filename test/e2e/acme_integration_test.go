@@ -12,7 +12,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
+	"github.com/guardyn-edge/guardyn/test/support/testacme"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/test/support/testacme"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 // The short form requests each renewal. With GUARDYN_TEST_SOAK, certificates last 72 seconds and

@@ -12,10 +12,10 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
-	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
+	"github.com/guardyn-edge/guardyn/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/controlplane/store"
+	"github.com/guardyn-edge/guardyn/protocol/managed"
 	"github.com/guardyn-edge/guardyn/seal"
-	"github.com/guardyn-edge/guardyn/store"
 )
 
 // The CA issues one certificate. The others are written to the database as copies of a wildcard

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
+	"github.com/guardyn-edge/guardyn/test/support/testacme"
 )
 
 // The issuer's own tests check the timing, and a switch after several hours, in virtual time.

@@ -29,11 +29,11 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/admin"
 	bridgehost "github.com/guardyn-edge/guardyn/bridge/host"
-	"github.com/guardyn-edge/guardyn/internal/testing/testdynamo"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testdynamo"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // bridgeDoc is what a cohort's document says, as far as tests change it. Routes: temps, from a durable exclusive session, whose topics

@@ -11,8 +11,8 @@ import (
 
 	"github.com/eclipse/paho.golang/paho"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // TestIntegrationBridgeLosesNothing resets a bridge's connections and kills its process while it

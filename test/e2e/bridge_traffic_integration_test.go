@@ -17,7 +17,7 @@ import (
 	"github.com/eclipse/paho.golang/paho"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
 )
 
 // bridgeTraffic is messages by way of the bridge: each topic's are numbered, and published one after the other, as a device does.

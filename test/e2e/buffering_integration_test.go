@@ -21,10 +21,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
-// needProgram returns the path of a program that hack/need.sh provides.
+// needProgram returns the path of a program that tools/scripts/need.sh provides.
 func needProgram(t *testing.T, name string) string {
 	t.Helper()
 	cache, _ := os.UserCacheDir()
@@ -33,7 +33,7 @@ func needProgram(t *testing.T, name string) string {
 			return path
 		}
 	}
-	t.Fatalf("%s is missing; run hack/need.sh %[1]s", name)
+	t.Fatalf("%s is missing; run tools/scripts/need.sh %[1]s", name)
 	return ""
 }
 

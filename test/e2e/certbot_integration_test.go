@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
+	"github.com/guardyn-edge/guardyn/test/support/testacme"
 )
 
 const providerSecret = "c2VjcmV0LW9mLXRoZS1vdXRzaWRlLXByb3ZpZGVyLTEyMw=="

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 // browse opens a URL of siteHost in Chromium, which can reach no other host.

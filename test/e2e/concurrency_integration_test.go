@@ -19,8 +19,8 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 // TestIntegrationProcessesDie has eight control planes on one Postgres. For ten seconds, or the duration that

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/fleetsample"
-	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
+	"github.com/guardyn-edge/guardyn/test/support/fleetsample"
+	"github.com/guardyn-edge/guardyn/test/support/testbuild"
 )
 
 // failing is gdn built with the failpoints, once.

@@ -19,9 +19,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 // cohortFleet is control planes on one Postgres and nodes that belong to the cohort, all real processes. Commands and nodes come

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/fleetsample"
+	"github.com/guardyn-edge/guardyn/test/support/fleetsample"
 )
 
 // watch starts clients, each of which asks its node every pace, and the sampler.

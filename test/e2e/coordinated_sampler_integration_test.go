@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/fleetsample"
+	"github.com/guardyn-edge/guardyn/test/support/fleetsample"
 )
 
 const samplePace = 25 * time.Millisecond

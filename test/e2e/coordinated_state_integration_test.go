@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/fleetsample"
+	"github.com/guardyn-edge/guardyn/test/support/fleetsample"
 )
 
 // nodeHealth is what a node says of itself.

@@ -15,8 +15,8 @@ import (
 	"syscall"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/fleetsample"
-	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
+	"github.com/guardyn-edge/guardyn/test/support/fleetsample"
+	"github.com/guardyn-edge/guardyn/test/support/testbuild"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

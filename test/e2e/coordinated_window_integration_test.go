@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/fleetsample"
+	"github.com/guardyn-edge/guardyn/test/support/fleetsample"
 )
 
 // allTried checks that every node served the generation, and in the end none does.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
-	"github.com/guardyn-edge/guardyn/internal/testing/testdns"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testdns"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 const observedZones = 10_000

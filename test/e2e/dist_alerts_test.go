@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // prometheus is a real server that evaluates the shipped alerts.

@@ -18,9 +18,9 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 type probe struct {

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // apiServer is a Kubernetes API server without nodes or controllers.

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
-// containerTool returns a program that hack/need.sh has installed for "kubernetes".
+// containerTool returns a program that tools/scripts/need.sh has installed for "kubernetes".
 func containerTool(t *testing.T, name string) string {
 	cache, err := os.UserCacheDir()
 	if err != nil {

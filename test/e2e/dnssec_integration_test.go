@@ -17,7 +17,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 )
 
 // signedFleet serves signedApex from two nodes, Knot and NSD, behind a validating resolver.

@@ -19,15 +19,15 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 var allDrills = flag.Bool("drills", false, "run every drill instead of the short subset, and print a table")
 
 // drillCase is a change that a coordinated rollout publishes to three real nodes under traffic. The
-// drills of the safe path are simulated, in cmd/gdn/internal/fleettest/drill.
+// drills of the safe path are simulated, in test/fleettest/drill.
 type drillCase struct {
 	name string
 	// stoppedBy is the layer that must stop the change: build, replay, trial or bake. It is empty for

@@ -16,7 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 // replicated is a fleet whose database address leads to a primary with a streaming replica.

@@ -15,12 +15,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/marks"
-	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/test/support/marks"
+	"github.com/guardyn-edge/guardyn/test/support/testbuild"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // gdn is the binary under test, built once from this tree.

@@ -21,8 +21,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
-	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testacme"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 // TestIntegrationFromStandaloneToFleet adds nodes by hand, and follows "Move to PostgreSQL" in

@@ -12,8 +12,8 @@ import (
 	"github.com/anishathalye/porcupine"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/guardyn-edge/guardyn/controlplane/store"
 	"github.com/guardyn-edge/guardyn/seal"
-	"github.com/guardyn-edge/guardyn/store"
 )
 
 // watchEvery is how often the live row is looked at.

@@ -19,7 +19,7 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 // http3Page waits until the browser follows Alt-Svc, uploads a body and opens a WebSocket. It then

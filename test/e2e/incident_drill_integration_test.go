@@ -18,9 +18,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
-	"github.com/guardyn-edge/guardyn/internal/testing/neighbours"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/neighbours"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 var withNeighbours = flag.Bool("drills.neighbours", true, "let other people work between each mistake and its undo")

@@ -79,7 +79,7 @@ func installed(t testing.TB, program, debian string) string {
 			return path
 		}
 	}
-	t.Fatalf("%s is not installed: the Debian package %s has it, and hack/need.sh %s installs it", program, debian, debian)
+	t.Fatalf("%s is not installed: the Debian package %s has it, and tools/scripts/need.sh %s installs it", program, debian, debian)
 	return ""
 }
 

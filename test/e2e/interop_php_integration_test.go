@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 const (
@@ -41,7 +41,7 @@ func startDebianHost(t *testing.T, host string) *debianHost {
 	h.url = "http://" + host + ":" + port
 	cache, err := os.UserCacheDir()
 	h.must(err)
-	const browser = "../../cmd/gdn/internal/console/browser/" // its packages include Playwright
+	const browser = "../../cmd/gdn/console/browser/" // its packages include Playwright
 	h.run("cp", "-a", cache+"/guardyn/php-apps/.", cache+"/guardyn/php-sites/.", "testdata/php/.",
 		browser+"package.json", browser+"package-lock.json", h.tree)
 	h.run("npm", "ci", "--prefix", h.tree, "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier")

@@ -5,7 +5,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
 )
 
 func newIdentity(t testing.TB) *age.X25519Identity {

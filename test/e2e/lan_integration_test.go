@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
-	"github.com/guardyn-edge/guardyn/internal/testing/marks"
-	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/marks"
+	"github.com/guardyn-edge/guardyn/test/support/testacme"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 // lan is a bridge for 10.0.0.0/24 in the namespace of runIsolated, which has no route out. The test, with

@@ -13,7 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/marks"
+	"github.com/guardyn-edge/guardyn/test/support/marks"
 )
 
 // marked is a configuration in which everything that one answer can show carries the same mark: two

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/suite"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/suite"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 // countingOrigin answers with how often a path was asked for, to be stored for an hour; a path's first segment is its tag.

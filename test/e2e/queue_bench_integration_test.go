@@ -16,7 +16,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 // The size of BenchmarkQueue.

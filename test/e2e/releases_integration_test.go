@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 // releasePage is the page of a release. The first load stays open during the next release and then loads

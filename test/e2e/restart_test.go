@@ -21,8 +21,8 @@ import (
 	"github.com/coder/websocket"
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 // restartRig is a node with a published site, whose streams stay open until finish is closed.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/suite"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/test/support/suite"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 // unrefused fails the test when any node refused an artefact at any time: each refusal is in the log.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // The image works in the data directory.

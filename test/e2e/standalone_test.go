@@ -11,7 +11,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
+	"github.com/guardyn-edge/guardyn/test/support/testacme"
 )
 
 // quickStart runs the two commands of the quick start and waits for a page over verified HTTPS.

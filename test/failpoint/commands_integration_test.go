@@ -15,9 +15,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/controlplane/store"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
-	"github.com/guardyn-edge/guardyn/store"
 )
 
 // armed runs a command that comes to p and fails there.

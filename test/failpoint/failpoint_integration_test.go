@@ -14,7 +14,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 // TestIntegrationEveryPoint ends the control plane, or fails its step, at every point, and looks at what is left: all of the

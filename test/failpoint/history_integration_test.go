@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/controlplane/store"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/seal"
-	"github.com/guardyn-edge/guardyn/store"
 )
 
 // releasedWorld loads a backup made by the first release, without migrating it.

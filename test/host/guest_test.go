@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 var tree = flag.String("tree", "../..", "the directory that has the dist, docs and packaging to test")

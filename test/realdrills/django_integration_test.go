@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
 )
 
 var django = &application{

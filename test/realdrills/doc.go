@@ -31,7 +31,7 @@
 //	-drills.idle=20m           replace the idle hour
 //	-drills.jobs=N             limit the drills that have visitors at once
 //	-drills.unguarded          check the labels, by publishing without safeguards
-//	-drills.traces=DIR         with -drills.unguarded, record requests for edge/probe/testdata/traces
+//	-drills.traces=DIR         with -drills.unguarded, record requests for edge/safeguard/probe/testdata/traces
 //	-artifacts -outputdir DIR  save each drill's commands, their output and the failed visits
 //
 // Add no rule to the safeguards for a held-out case, or its result is no longer independent.

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
 )
 
 var (

@@ -19,7 +19,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
 )
 
 // These drills watch a good change for its whole bake, while unrelated events follow each other. A

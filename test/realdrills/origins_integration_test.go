@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 const (
@@ -163,7 +163,7 @@ func render(t *testing.T, dir, name string, settings any) string {
 	return writeFile(t, filepath.Join(dir, name), text.String())
 }
 
-// cacheDir returns the directory in which hack/need.sh unpacks programs.
+// cacheDir returns the directory in which tools/scripts/need.sh unpacks programs.
 func cacheDir(t *testing.T) string {
 	dir, err := os.UserCacheDir()
 	must(t, err)
@@ -175,7 +175,7 @@ func packagesDir(t *testing.T) string { return filepath.Join(cacheDir(t), "php-a
 func phpExtensions(t *testing.T) string {
 	found, _ := filepath.Glob(filepath.Join(packagesDir(t), "usr/lib/php/*/mysqli.so"))
 	if len(found) == 0 {
-		t.Fatal("the PHP extensions are missing; run hack/need.sh php-apps")
+		t.Fatal("the PHP extensions are missing; run tools/scripts/need.sh php-apps")
 	}
 	return filepath.Dir(found[0])
 }

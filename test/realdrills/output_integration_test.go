@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testoutput"
+	"github.com/guardyn-edge/guardyn/test/support/testoutput"
 )
 
 // This file reads the text that gdn apply prints for a person.

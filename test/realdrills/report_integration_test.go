@@ -11,7 +11,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testoutput"
+	"github.com/guardyn-edge/guardyn/test/support/testoutput"
 )
 
 type outcome string

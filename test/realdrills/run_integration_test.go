@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
+	"github.com/guardyn-edge/guardyn/test/support/testbuild"
 )
 
 var (

@@ -21,7 +21,7 @@ import (
 var largeText = strings.Repeat("a", 1100<<10)
 
 // need installs a program that only the held-out cases use.
-func need(t *testing.T, name string) { run(t, exec.Command("../../hack/need.sh", name)) }
+func need(t *testing.T, name string) { run(t, exec.Command("../../tools/scripts/need.sh", name)) }
 
 // callAPI sends JSON. The response must contain text. header may be nil.
 func (b *browser) callAPI(method, path string, header http.Header, body, text string) error {

@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testport"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+	"github.com/guardyn-edge/guardyn/test/support/testport"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 const (

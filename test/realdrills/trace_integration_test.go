@@ -19,7 +19,7 @@ import (
 
 var traceDir = flag.String("drills.traces", "", "with -drills.unguarded, save each drill's requests in this directory")
 
-// A trace lists the requests of a drill. The tests of edge/probe read it, and describe its format.
+// A trace lists the requests of a drill. The tests of edge/safeguard/probe read it, and describe its format.
 type trace struct {
 	mu    sync.Mutex
 	began time.Time

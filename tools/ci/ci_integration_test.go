@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testplan"
+	"github.com/guardyn-edge/guardyn/test/support/testplan"
 )
 
 func write(t *testing.T, path, text string) {
@@ -108,7 +108,7 @@ func TestIntegrationOnlyAWholeRunOfACommitIsRecorded(t *testing.T) {
 func TestIntegrationCallerDescribesTheChange(t *testing.T) {
 	enterRepository(t)
 	commit(t, "node/a.go", "1")
-	commit(t, "store/a.go", "1")
+	commit(t, "controlplane/store/a.go", "1")
 	t.Setenv("BASE", "HEAD^")
 	wantSteps(t, "core postgres")
 	t.Setenv("BASE", "mistyped")

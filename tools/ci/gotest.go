@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testplan"
+	"github.com/guardyn-edge/guardyn/test/support/testplan"
 )
 
 // SQLite's translated C code, with its C library and allocator, is slow to instrument and works on
@@ -25,7 +25,7 @@ var raceFlags = []string{
 
 // Each package starts its own DynamoDB Local instead, so that one's load cannot time out another's
 // requests.
-var withPostgres = []string{"go", "run", "-tags=integration", "./internal/testing/testpg/with-postgres"}
+var withPostgres = []string{"go", "run", "-tags=integration", "./test/support/testpg/with-postgres"}
 
 // A tester runs "go test".
 type tester struct {
@@ -38,7 +38,7 @@ type tester struct {
 
 func newTester(tests []testplan.Test) (*tester, error) {
 	t := &tester{tests: tests, passed: map[string]bool{}}
-	tmp, err := output("hack/tmpdir.sh")
+	tmp, err := output("tools/scripts/tmpdir.sh")
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func newTester(tests []testplan.Test) (*tester, error) {
 		}
 	}
 	if seconds := os.Getenv("STALL"); seconds != "" {
-		script, err := filepath.Abs("hack/stall.sh")
+		script, err := filepath.Abs("tools/scripts/stall.sh")
 		if err != nil {
 			return nil, err
 		}
@@ -86,7 +86,7 @@ func install(r *result, mode *testplan.Mode) bool {
 	if mode.Programs == "" {
 		return true
 	}
-	args := strings.Fields("hack/need.sh " + mode.Programs)
+	args := strings.Fields("tools/scripts/need.sh " + mode.Programs)
 	return r.run("install programs", command(args...))
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testplan"
+	"github.com/guardyn-edge/guardyn/test/support/testplan"
 )
 
 // history finds the files that have changed since each step last passed.

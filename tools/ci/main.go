@@ -9,7 +9,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testplan"
+	"github.com/guardyn-edge/guardyn/test/support/testplan"
 )
 
 const usage = `Usage: [BASE=COMMIT | CHANGED='PATH...'] .ci/run [FLAG...] [STEP...]

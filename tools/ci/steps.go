@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testplan"
+	"github.com/guardyn-edge/guardyn/test/support/testplan"
 )
 
 // runSteps runs every step, even after a failure, and prints a summary to w.

@@ -11,8 +11,8 @@ import (
 	"filippo.io/age"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 // guardynStarter starts a build of gdn with its default safeguards.

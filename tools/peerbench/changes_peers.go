@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"text/template"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 // A reloadingPeer takes a change as a new configuration file.

@@ -13,10 +13,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
-	"github.com/guardyn-edge/guardyn/internal/testing/wat"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/wat"
 )
 
 // Benchmark zones. plainZone has no rules, rulesZone has blocking rules and calledZone is served by

@@ -49,7 +49,7 @@ func (l link) carry(dst io.WriteCloser, src io.Reader) {
 	_ = dst.Close()
 }
 
-// hack/bench-peers.sh routes tunAddress to tunDevice, in a network namespace of its own.
+// tools/scripts/bench-peers.sh routes tunAddress to tunDevice, in a network namespace of its own.
 const (
 	tunDevice  = "slowlink"
 	tunAddress = "192.0.2.2"

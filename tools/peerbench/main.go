@@ -1,6 +1,6 @@
 // Command peerbench benchmarks Guardyn against comparable DNS servers, proxies, caches and MQTT
 // bridges. It loads them in turn on one machine and prints a table. It can also compare two builds of
-// Guardyn. Run it with hack/bench-peers.sh, which installs the dependencies.
+// Guardyn. Run it with tools/scripts/bench-peers.sh, which installs the dependencies.
 package main
 
 import (

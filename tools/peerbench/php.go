@@ -68,7 +68,7 @@ func (b *bench) startPHP(root, socket string) error {
 	if err != nil {
 		return err
 	}
-	program := filepath.Join(cache, "guardyn/bin/php-fpm") // from hack/need.sh
+	program := filepath.Join(cache, "guardyn/bin/php-fpm") // from tools/scripts/need.sh
 	php, err := b.launch("php-fpm", nil, program, "-n", "-F", "-R", "-y", config, "-d", "default_charset=")
 	if err != nil {
 		return err

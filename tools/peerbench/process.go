@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/test/support/testproc"
 )
 
 // readyTimeout limits the wait for a server's response.

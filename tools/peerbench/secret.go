@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
 )
 
 // identity is the age key pair that protects the TLS benchmark's private key.

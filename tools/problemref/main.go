@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
-	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
 )
 
 const introduction = `# Problems and warnings

@@ -20,7 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 	"github.com/guardyn-edge/guardyn/bridge/source/dynamosource"
 	"github.com/guardyn-edge/guardyn/bridge/source/sourcetest"
-	"github.com/guardyn-edge/guardyn/internal/testing/testdynamo"
+	"github.com/guardyn-edge/guardyn/test/support/testdynamo"
 )
 
 func TestMain(m *testing.M) { testdynamo.Main(m) }

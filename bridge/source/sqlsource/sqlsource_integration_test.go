@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source/sourcetest"
 	"github.com/guardyn-edge/guardyn/bridge/source/sqlsource"
 	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 func TestMain(m *testing.M) { testpg.Main(m) }

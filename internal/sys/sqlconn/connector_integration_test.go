@@ -5,7 +5,7 @@ package sqlconn
 import (
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
+	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
 func TestIntegrationStatementsAreNotCompiled(t *testing.T) {

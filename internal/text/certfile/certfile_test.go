@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
-	"github.com/guardyn-edge/guardyn/internal/testing/testtext"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
+	"github.com/guardyn-edge/guardyn/test/support/testtext"
 )
 
 func must[T any](v T, err error) T {

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/internal/text/certfile"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
 )
 
 type lineCounter struct{ atomic.Int32 }

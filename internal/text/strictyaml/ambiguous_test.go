@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testtext"
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
+	"github.com/guardyn-edge/guardyn/test/support/testtext"
 )
 
 func TestAlteredValuesAreRejectedAtTheirLine(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testtext"
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
+	"github.com/guardyn-edge/guardyn/test/support/testtext"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

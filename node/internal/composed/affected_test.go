@@ -4,9 +4,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/guardyn-edge/guardyn/internal/config/affected"
-	"github.com/guardyn-edge/guardyn/internal/testing/testseeds"
+	"github.com/guardyn-edge/guardyn/test/support/testseeds"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/affected"
 )
 
 func TestHostsThatAreNotAffectedServeTheSame(t *testing.T) {

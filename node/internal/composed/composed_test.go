@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testseeds"
+	"github.com/guardyn-edge/guardyn/test/support/testseeds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

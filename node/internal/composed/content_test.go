@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/config/exposure"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
+	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/node/internal/edits"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/exposure"
 )
 
 type versions []*zone.Zone

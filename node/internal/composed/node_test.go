@@ -21,8 +21,8 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/web"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
-	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/test/support/memnet"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/exposure"
 )
 
 // Begin is Revert for an administrator's request. The result must be valid, and may lift only the

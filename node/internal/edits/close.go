@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/exposure"
 )
 
 // Unprotected returns the sorted hosts of r.Held that a later version protects better than r.Published

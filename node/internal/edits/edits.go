@@ -5,9 +5,9 @@ package edits
 import (
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/zonediff"
 )
 
 // Set holds the edits that lead from one snapshot to another. Zones are matched by name, because one

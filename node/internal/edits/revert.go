@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/mailpolicy"
-	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/mailpolicy"
+	"github.com/guardyn-edge/guardyn/zone/zonediff"
 )
 
 // Reverted is one version of a zone, with and without the edits. Either is nil if it lacks the zone.

@@ -3,9 +3,9 @@ package edits
 import (
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/zonediff"
 )
 
 // A RecordSet is one that differs between two versions of its zone.

@@ -13,11 +13,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/node/internal/edits"
+	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/zonediff"
 )
 
 // maxValues limits Journal.Values and Journal.Sets.

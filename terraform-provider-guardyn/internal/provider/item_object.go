@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/config/gitops"
-	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/terraform-provider-guardyn/internal/session"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
 
 // object is the item for any kind in package kinds.

@@ -4,8 +4,8 @@ import (
 	"maps"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/terraform-provider-guardyn/internal/session"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
 
 // compression is the setting that a zone's first site turns on.

@@ -14,11 +14,11 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/config/gitops"
-	"github.com/guardyn-edge/guardyn/internal/config/kinds"
-	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/terraform-provider-guardyn/internal/session"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
+	"github.com/guardyn-edge/guardyn/zone/site"
 )
 
 // siteItem is the item for a site. Change sets have no operation for one, so it writes the site to a

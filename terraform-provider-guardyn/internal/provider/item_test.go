@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/tfsdk"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
-	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/terraform-provider-guardyn/internal/session"
 	"github.com/guardyn-edge/guardyn/zone"
 )

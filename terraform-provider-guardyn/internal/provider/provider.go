@@ -17,9 +17,9 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/terraform-provider-guardyn/internal/session"
 	"github.com/guardyn-edge/guardyn/terraform-provider-guardyn/internal/source"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
 
 // Address is the provider's source address. Its host is never contacted: the provider is installed

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/config/gitops"
-	"github.com/guardyn-edge/guardyn/internal/config/kinds"
-	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
+	"github.com/guardyn-edge/guardyn/zone/site"
 )
 
 // Edit is what Terraform does to one resource. Its operations are computed when its batch is sent,

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 )
 
 // Preview replays recent traffic against an edit, and describes the impact. A preview that fails is a

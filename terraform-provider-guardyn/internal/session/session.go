@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/config/gitops"
-	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/site"
 )
 
 // Options applies to every change of a session.

@@ -12,7 +12,7 @@ if [ -d "$guest" ]; then
 	exit
 fi
 
-"$here/../../../hack/need.sh" compose cpio depmod mke2fs mmdebstrap
+"$here/../../../tools/scripts/need.sh" compose cpio depmod mke2fs mmdebstrap
 work=$(mktemp -d "$cache/partial-XXXXXX")
 as_root=()
 [ "$(id -u)" -eq 0 ] || as_root=(sudo -n)

@@ -1,0 +1,242 @@
+package fleetcmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/publishcmd"
+	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
+	"github.com/guardyn-edge/guardyn/protocol/gitops"
+)
+
+func (a *Commands) ExportAllCommand() *cobra.Command {
+	var dir string
+	var version uint64
+	cmd := &cobra.Command{
+		Use:   "export [ZONE...] -o DIR",
+		Short: "Export zones as YAML files for gdn sync",
+		Long: `Export the named zones, or all zones in the workspace, as one YAML file each for gdn sync.
+
+Each file contains the zone's sites, records, rulesets, lists, pools, load balancers, cache policy, TLS
+hosts, functions and settings. Function modules are written to DIR/modules and named by their
+BLAKE3-256 hash. The output is deterministic, and unchanged files are not rewritten. A file with
+comments is first copied to NAME.yaml.orig.
+
+On a server that is only a node, the command exports what that node serves, without a control plane.`,
+		Example: `  gdn export -o zones
+  gdn export example.com -o zones`,
+		Args: cmdutil.Args(0, -1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if dir == "" {
+				return cmdutil.Usagef(cmd, "%s needs -o DIR", cmd.CommandPath())
+			}
+			if home, found := a.OnlyNode(); found && version == 0 {
+				return a.exportFromNode(cmd.Context(), home, args, dir)
+			}
+			c, err := a.Client()
+			if err != nil {
+				return err
+			}
+			return a.exportZones(cmd.Context(), c, args, dir, version)
+		},
+	}
+	cmdutil.VersionFlag(cmd, &version, "export published version `N` instead of the saved configuration")
+	cmd.Flags().StringVarP(&dir, "output", "o", "", "output `DIR`, created if it does not exist")
+	return cmd
+}
+
+func (a *Commands) exportZones(ctx context.Context, c *client.Client, zones []string, dir string, version uint64) error {
+	if len(zones) == 0 && version != 0 {
+		published, err := c.VersionZones(ctx, version)
+		if err != nil {
+			return err
+		}
+		zones = published.Zones
+	} else if len(zones) == 0 {
+		all, err := cmdutil.Collect(ctx, 0, c.Zones)
+		if err != nil {
+			return err
+		}
+		for _, z := range all {
+			zones = append(zones, z.Name)
+		}
+	}
+	return a.writeZones(zones, dir, func(name string) (*gitops.Zone, error) { return a.ReadZoneAt(ctx, c, name, version) })
+}
+
+// writeZones reads every zone before it writes the first file.
+func (a *Commands) writeZones(zones []string, dir string, read func(name string) (*gitops.Zone, error)) error {
+	files := map[string][]byte{}
+	var order []string
+	for _, name := range zones {
+		state, err := read(name)
+		if err != nil {
+			return fmt.Errorf("zone %s: %w", name, err)
+		}
+		if existing, err := textfile.ReadFile(filepath.Join(dir, zoneFileName(state.Name.String())), publishcmd.MaxZoneYAML); err == nil {
+			state.IgnoreLike(existing)
+		}
+		a.noteExportedUploads(state)
+		text, modules, err := formatZone(state)
+		if err != nil {
+			return err
+		}
+		path := zoneFileName(state.Name.String())
+		if _, twice := files[path]; twice {
+			continue
+		}
+		files[path] = []byte(text)
+		for module, data := range modules {
+			if _, there := files[module]; !there {
+				files[module] = data
+				order = append(order, module)
+			}
+		}
+		// Write the zone file after the modules that it references.
+		order = append(order, path)
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	if err := checkSharedFiles(dir, files); err != nil {
+		return err
+	}
+	written := 0
+	for _, path := range order {
+		if err := a.keepComments(filepath.Join(dir, path), files[path]); err != nil {
+			return err
+		}
+		changed, err := writeChanged(filepath.Join(dir, path), files[path])
+		if err != nil {
+			return err
+		}
+		if changed {
+			written++
+		}
+	}
+	a.Printf("%s in %s, %s written\n", cmdutil.Count(len(zones), "zone"), dir, cmdutil.Count(written, "file"))
+	return a.noteStrangers(dir, files)
+}
+
+// checkSharedFiles refuses to overwrite a file with several zones, or to write one of them again.
+func checkSharedFiles(dir string, files map[string][]byte) (refusal error) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	// Unreadable files are skipped here, because gdn sync reports them.
+	_ = publishcmd.ZoneFiles(root, ".", true, func(name string) error {
+		data, _ := publishcmd.ReadInRoot(root, name, publishcmd.MaxZoneYAML, textfile.Read)
+		documents := slices.Collect(strictyaml.Split(data))
+		isExported := func(s strictyaml.Source) bool { return files[zoneFileName(gitops.NameIn(s).String())] != nil }
+		if len(documents) > 1 && (files[name] != nil || slices.ContainsFunc(documents, isExported)) {
+			refusal = cmdutil.Hint(fmt.Errorf("%s holds several zones, which the export would overwrite or repeat; nothing was written", filepath.Join(dir, name)),
+				"export to another directory, and copy what you need")
+		}
+		return refusal
+	})
+	return refusal
+}
+
+// keepComments copies a zone file that is about to be replaced by next, if it has comments. An export
+// cannot reproduce them.
+func (a *Commands) keepComments(path string, next []byte) error {
+	if filepath.Ext(path) != ".yaml" {
+		return nil
+	}
+	old, err := os.ReadFile(path)
+	if err != nil || bytes.Equal(old, next) || !strictyaml.HasComments(old) {
+		return nil // writing the file reports any problem with its path
+	}
+	if _, err := writeChanged(path+".orig", old); err != nil {
+		return err
+	}
+	a.Notef("warning: the comments of %s are not in the export; copy them back from %[1]s.orig\n", path)
+	return nil
+}
+
+// formatZone returns a zone's YAML and the modules that it references, keyed by path.
+func formatZone(z *gitops.Zone) (text string, modules map[string][]byte, err error) {
+	modules = map[string][]byte{}
+	document, err := z.Export(modules)
+	if err != nil {
+		return "", nil, err
+	}
+	text, err = cmdutil.FormatYAML(document)
+	return text, modules, err
+}
+
+// noteStrangers warns about other zone files in dir, because a sync could recreate their zones.
+func (a *Commands) noteStrangers(dir string, files map[string][]byte) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	// The files are written, so a subdirectory that cannot be read is no reason to fail.
+	_ = publishcmd.ZoneFiles(root, ".", true, func(name string) error {
+		if _, mine := files[name]; mine {
+			return nil
+		}
+		path, base := filepath.Join(dir, name), filepath.Base(name)
+		if _, sameZone := files[base]; sameZone {
+			a.Notef("warning: gdn sync will read both %s and %s; move the exported file in its place, and keep its ignore patterns\n",
+				path, filepath.Join(dir, base))
+		} else if base == name {
+			a.Notef("note: %s is not part of this export, but gdn sync will read it too\n", path)
+		}
+		return nil
+	})
+	return nil
+}
+
+// zoneFileName returns a zone's file name. It replaces slashes (RFC 2317) with tildes, which zone
+// names cannot contain.
+func zoneFileName(zone string) string { return strings.ReplaceAll(zone, "/", "~") + ".yaml" }
+
+// writeChanged writes a file atomically, unless it already has the given content.
+func writeChanged(path string, data []byte) (changed bool, err error) {
+	if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, data) {
+		return false, nil
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return false, err
+	}
+	f, err := os.CreateTemp(filepath.Dir(path), ".gdn-export-*")
+	if err != nil {
+		return false, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, os.Remove(f.Name()))
+		}
+	}()
+	_, err = f.Write(data)
+	err = errors.Join(err, f.Chmod(0o644), f.Close())
+	if err != nil {
+		return false, err
+	}
+	return true, os.Rename(f.Name(), path)
+}
+
+// noteExportedUploads points out that a sync of z would take back later renewals.
+func (a *Commands) noteExportedUploads(z *gitops.Zone) {
+	for host, h := range z.Uploads() {
+		if !h.Managed && !z.IgnoreCertificates[host] && !a.JSON {
+			a.Notef("note: the file of %s has uploaded certificates; list those that a hook renews under %s\n", z.Name.String(), gitops.IgnoreCertificatesKey)
+			return
+		}
+	}
+}

@@ -1,0 +1,123 @@
+package publishcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
+	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
+)
+
+// needsSecondPerson reports whether the control plane will refuse the plan to this caller. Their consent
+// to its effects would not help.
+func needsSecondPerson(p *client.Plan) bool {
+	return slices.ContainsFunc(p.Warnings, func(w plan.Problem) bool { return w.Code == client.CodeReviewRequired })
+}
+
+// omitsProtection is like needsSecondPerson for a plan that leaves out a saved protection.
+func omitsProtection(p *client.Plan) bool {
+	return slices.ContainsFunc(p.Warnings, func(w plan.Problem) bool { return w.Code == change.CodeExposure })
+}
+
+// noteDrafts names the colleagues whose saved edits a plan would publish, and returns the doubt about that.
+// A caller that passes --expect has already chosen those edits.
+func (a *Publisher) noteDrafts(ctx context.Context, c *client.Client, p *client.Plan, f *ApplyFlags) ([]doubt, error) {
+	hasEditors := slices.ContainsFunc(p.Zones, func(z plan.ZoneChange) bool { return len(z.EditedBy) > 0 })
+	if !hasEditors || a.JSON || needsSecondPerson(p) {
+		return nil, nil
+	}
+	me, err := c.Whoami(ctx)
+	if err != nil {
+		return nil, err
+	}
+	zones := 0
+	for _, z := range p.Zones {
+		others := colleaguesAmong(z.EditedBy, me.Email)
+		if len(others) == 0 {
+			continue
+		}
+		zones++
+		if zones <= MaxEditLines {
+			a.Notef("note: this includes edits of %s that %s saved\n", z.Name.String(), strings.Join(others, " and "))
+		}
+	}
+	if more := zones - MaxEditLines; more > 0 {
+		a.Notef("note: others have also edited %s; gdn plan -v names them\n", cmdutil.Count(more, "more zone"))
+	}
+	if zones == 0 || f.ExpectedContentHash != "" {
+		return nil, nil
+	}
+	next := "to publish only your edit, repeat the command that made it with --now"
+	if me.RequireReview {
+		next = "gdn review list shows the requests, which you can approve one at a time"
+	}
+	if len(p.Zones) > 1 {
+		next = "select other zones with --zone; " + next
+	}
+	declined := cmdutil.Hint(errors.New("nothing was published; all edits stay saved"), "%s", next)
+	return []doubt{{"This also publishes what your colleagues have saved.", "Publish their edits?", declined}}, nil
+}
+
+// requiresReview reports whether the caller's workspace is known to require a second person.
+func requiresReview(ctx context.Context, c *client.Client) bool {
+	me, err := c.Whoami(ctx)
+	return err == nil && me.RequireReview && me.Role != "viewer"
+}
+
+// referToReview replaces the hint for an editor who may not publish, where review is the way to do that.
+func (a *Publisher) referToReview(ctx context.Context, c *client.Client, scope *client.Scope, err error) error {
+	if !cmdutil.RefusalOf(err).NothingHere() || !requiresReview(ctx, c) {
+		return err
+	}
+	zones := model.Given(scope, client.Scope{}).Zones
+	if status, err := c.Config(ctx); err == nil && zones == nil {
+		for _, z := range status.Zones.Items {
+			if z.State == model.ZonePending {
+				zones = append(zones, z.Name)
+			}
+		}
+	}
+	if len(zones) != 1 { // some may have only the drafts of others
+		zones = []string{"ZONE"}
+	}
+	denied := *cmdutil.RefusalOf(err)
+	denied.Detail = "this token does not have the required permission, and the workspace requires review"
+	return cmdutil.Hint(&denied, "%s", a.Offer(remedy.RequestReview, remedy.ReviewCommand(zones[0])))
+}
+
+// endOfRequest describes the outcome of the recent review request with a hash, or returns "".
+func endOfRequest(ctx context.Context, c *client.Client, hash string) string {
+	recent := RecentReviews(ctx, c)
+	i := slices.IndexFunc(recent, func(r client.Review) bool { return r.PlanHash == hash })
+	if i < 0 || recent[i].State == client.ReviewOpen {
+		return ""
+	}
+	r := recent[i]
+	text := fmt.Sprintf(" Its review request %s is %s", shortid.Of(r.ID), r.State)
+	if r.Reason != "" {
+		text += ": " + r.Reason
+	}
+	if r.DecidedBy != "" {
+		text += " (by " + r.DecidedBy + ")"
+	}
+	return text + "."
+}
+
+// colleaguesAmong returns the addresses of the editors other than me.
+func colleaguesAmong(editors []string, me string) (others []string) {
+	for _, editor := range editors {
+		user := model.HoldersOfActor(editor).User
+		if user != "" && user != me && !slices.Contains(others, user) {
+			others = append(others, user)
+		}
+	}
+	return others
+}

@@ -1,0 +1,130 @@
+package zonecmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/publishcmd"
+	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/text/certfile"
+	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
+)
+
+const tlsExitHelp = `
+
+Exit codes with --now:
+
+  0  every connected node serves the change, and there is at least one` + publishcmd.FailureExitHelp
+
+func tlsOperation(host string, h zone.TLSHost) (client.Operation, error) {
+	value, err := json.Marshal(h)
+	return client.Operation{Op: "set", Kind: kinds.TLSHost.ID, Name: host, Value: value}, err
+}
+
+// publishUpload publishes the certificate next in place of saved, which may be nil.
+func (a *Commands) publishUpload(ctx context.Context, c *client.Client, zoneName, host string, next zone.TLSHost, saved *zone.TLSHost, f publishcmd.ChangeFlags) (err error) {
+	name := Absolute(zoneName, host)
+	// A hook with stale files must not replace what someone has uploaded since.
+	isStale := saved != nil && isOlderUpload(next, *saved)
+	if isStale && !f.AcceptDisruption && isPublished(ctx, c, zoneName, host, *saved) {
+		effect := publishcmd.RemovalEffect(name, uploadEnd(*saved), uploadEnd(next), saved.Certificate, next.Certificate)
+		refusal := fmt.Errorf("%s already has a newer certificate; nothing was published", name)
+		f.Accept, err = a.ConsentInstead(ctx, refusal, []client.ImpactEffect{effect}, f.Accept)
+		if err != nil {
+			return err
+		}
+	}
+	a.noteFallback(name, next)
+	if !a.JSON {
+		a.Printf("%s: uploading %s\n", name, uploadEnd(next))
+	}
+	return a.publishTLSHost(ctx, c, zoneName, host, next, f)
+}
+
+// noteFallback explains an upload that leaves its host managed.
+func (a *Commands) noteFallback(host string, next zone.TLSHost) {
+	if next.Managed && !a.JSON {
+		a.Notef("note: %s stays managed, with this certificate as its fallback; --force ends that\n", host)
+	}
+}
+
+// hasIssuedCertificate reports whether a CA has issued a managed certificate for host.
+func hasIssuedCertificate(ctx context.Context, c *client.Client, zoneName, host string) (bool, error) {
+	managed, err := listCertificates(ctx, c, zoneName, false)
+	if err != nil {
+		return false, fmt.Errorf("read the managed certificate of %s: %w", host, err)
+	}
+	isIssued := func(s client.Certificate) bool { return strings.EqualFold(s.Host, host) && !s.NotAfter.IsZero() }
+	return slices.ContainsFunc(managed, isIssued), nil
+}
+
+// consentToUnmanage keeps a forgotten hook from ending the automatic renewals of a managed host. It
+// returns the accepted effects.
+func (a *Commands) consentToUnmanage(ctx context.Context, host string, saved, next zone.TLSHost, f publishcmd.ChangeFlags) ([]string, error) {
+	if f.AcceptDisruption {
+		return f.Accept, nil
+	}
+	effect := publishcmd.RemovalEffect(host, certificateEnd(saved), certificateEnd(next)+", without automatic renewal", next.Certificate)
+	refusal := fmt.Errorf("%s has a managed certificate, so it needs no hook; nothing was published", host)
+	return a.ConsentInstead(ctx, refusal, []client.ImpactEffect{effect}, f.Accept)
+}
+
+// isOlderUpload reports whether next expires before current. That does not count if it was issued later,
+// as when a CA shortens its lifetimes.
+func isOlderUpload(next, current zone.TLSHost) bool {
+	offered, _ := certfile.Certificates([]byte(next.Certificate))
+	served, _ := certfile.Certificates([]byte(current.Certificate))
+	endsManagement := current.Managed && !next.Managed // that has a consent of its own
+	if endsManagement || len(offered) == 0 || len(served) == 0 {
+		return false
+	}
+	return offered[0].NotAfter.Before(served[0].NotAfter) && !offered[0].NotBefore.After(served[0].NotBefore)
+}
+
+// isPublished reports whether the live zone is known to have h.
+func isPublished(ctx context.Context, c *client.Client, zoneName, host string, h zone.TLSHost) bool {
+	op, err := tlsOperation(host, h)
+	if err != nil {
+		return false
+	}
+	preview, err := c.ChangeZone(ctx, zoneName, client.ChangeSet{Operations: []client.Operation{op}, DryRun: true})
+	return err == nil && preview.Plan != nil && len(preview.Plan.Zones) == 0
+}
+
+// publishTLSHost publishes one TLS host as a change set.
+func (a *Commands) publishTLSHost(ctx context.Context, c *client.Client, zoneName, host string, h zone.TLSHost, f publishcmd.ChangeFlags) error {
+	op, err := tlsOperation(host, h)
+	if err != nil {
+		return err
+	}
+	w := a.NewChangeWait(c, f.Limit)
+	w.NeedsNode = true // nobody reads a hook's output unless it fails
+	err = w.Publish(ctx, zoneName, op, kinds.TLSHost.Title(Absolute(zoneName, host)), f)
+	if !a.Now && cmdutil.RefusalOf(err).Code == change.CodeRolledBack && len(publishcmd.StoppingEffects(err).Effects) == 0 {
+		return cmdutil.Hint(cmdutil.RefusalOf(err), "get a new certificate, or have an operator repeat this command with --accept-rolled-back")
+	}
+	if err == nil && h.Managed && !a.JSON {
+		a.Notef("note: the certificate is ordered separately; gdn tls status shows its state\n")
+	}
+	return err
+}
+
+// nodesServe reports whether h is known to be live on all nodes. A hook that runs every day then needs
+// no change, which would wait for a freeze or a trial.
+func nodesServe(ctx context.Context, c *client.Client, zoneName, host string, h zone.TLSHost) bool {
+	if !isPublished(ctx, c, zoneName, host, h) {
+		return false
+	}
+	status, err := c.ZoneStatus(ctx, zoneName)
+	if err != nil {
+		return false
+	}
+	return status.Delivery.Nodes > 0 && status.Delivery.Serving == status.Delivery.Nodes
+}

@@ -1,0 +1,130 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/console/form"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/guards"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
+)
+
+// This file puts the effects of a change, and their repairs, into plain words.
+
+// effectSentences describes effects without repeating a sentence. p may be nil.
+func effectSentences(effects []client.ImpactEffect, p *client.Plan) (sentences []string) {
+	for _, e := range effects {
+		if text := effectSentence(e, p); !slices.Contains(sentences, text) {
+			sentences = append(sentences, text)
+		}
+	}
+	return sentences
+}
+
+// effectSentence says what an effect means for visitors. p is its plan, or nil.
+func effectSentence(e client.ImpactEffect, p *client.Plan) string {
+	visitors := "Visitors"
+	if e.Clients > 0 {
+		visitors = count(e.Clients, "recent visitor")
+	}
+	losesAnswer := e.Kind == evidence.KindQuery && e.Harmful && e.Cause != evidence.CauseMailPolicy
+	var text string
+	switch place, isGuarded := guardedPlace(e); {
+	case describe.RepairOf(e) == describe.RepairOrigin:
+		text = e.Name + " would have no working origin: " + e.After
+	case isPause(e):
+		text = "Visitors of " + e.Name + " will get status 503 until it is resumed"
+	case isGuarded:
+		text = visitors + " of " + place + " will need " + pick(asksForPassword(p, place), "a password", "to sign in")
+	case e.Kind == evidence.KindRateLimit && e.Harmful, e.After == guards.BlockedBy(e.Cause):
+		text = visitors + " of " + e.Name + " will be " + e.After
+		if e.Example != "" {
+			text += ", for example at " + e.Example
+		}
+		// A few visitors can be all that the site has.
+		if e.Share >= 0.01 {
+			text += fmt.Sprintf(" (%.0f%% of its requests)", 100*e.Share)
+		}
+	case losesAnswer && e.Samples > 0:
+		text = e.Name + " was looked up recently, and the result of its " + e.Type + " queries will be: " + e.After
+	default:
+		text = e.Name + ": " + e.Text()
+	}
+	return excerpt(text) + "."
+}
+
+func isPause(e client.ImpactEffect) bool { return e.After == evidence.InMaintenance }
+
+func isNewSignIn(e client.ImpactEffect) bool {
+	_, isGuarded := guardedPlace(e)
+	return isGuarded
+}
+
+// guardedPlace returns the host and prefix whose new authentication causes e.
+func guardedPlace(e client.ImpactEffect) (place string, ok bool) {
+	if e.Kind != evidence.KindRequest || !e.Harmful {
+		return "", false
+	}
+	// The prefix is a part of the example's path: /a/b, /a or the whole site for "GET /a/b".
+	_, prefix, _ := strings.Cut(e.Example, " ")
+	for e.Cause != guards.AuthName(e.Name, prefix) {
+		end := strings.LastIndex(prefix, "/")
+		if end < 0 {
+			return "", false
+		}
+		prefix = prefix[:end]
+	}
+	return e.Name + prefix, true
+}
+
+// asksForPassword reports whether a verbose plan gives a host and prefix a password. p may be nil.
+func asksForPassword(p *client.Plan, place string) bool {
+	host, prefix, hasPrefix := strings.Cut(place, "/")
+	for _, z := range cmp.Or(p, new(client.Plan)).Zones {
+		for _, o := range z.Objects {
+			var b zone.LoadBalancer
+			if o.Kind != kinds.LoadBalancer.ID || o.Name != host || json.Unmarshal(o.After, &b) != nil {
+				continue
+			}
+			auth := pick(hasPrefix, b.Paths["/"+prefix].Auth, b.Auth)
+			return auth != nil && auth.Pool == ""
+		}
+	}
+	return false
+}
+
+// repairs holds the texts of each repair, its tab of the zone, and the label of its fields.
+var repairs = map[describe.Repair]struct{ verb, advice, tab, field string }{
+	describe.RepairOrigin:    {"Edit the origin", "Correct the address, or start the origin, and publish again.", "/origins", originsLabel},
+	describe.RepairCheck:     {"Open the checks", "Correct the edit, or first change the check that it fails.", "/checks", ""},
+	describe.RepairDirectory: {"Edit the directory", "Name another directory, or have an operator correct it on every node.", "/sites", filesLabel},
+}
+
+// repairField returns the edited field of f that a repair concerns, or nil.
+func repairField(f *form.Form, repair describe.Repair) *form.Field {
+	for _, field := range f.Fields() {
+		if field.Edited() && field.Label == repairs[repair].field {
+			return field
+		}
+	}
+	return nil
+}
+
+// repairURL returns the page on which to repair the cause of e.
+func (r *request) repairURL(e client.ImpactEffect) string {
+	repair := describe.RepairOf(e)
+	if repair != describe.RepairCheck {
+		if s, err := r.api.Site(r.ctx, e.Name); err == nil {
+			return zoneURL(s.Zone, "/sites/edit", "host", s.Host)
+		}
+	}
+	return zoneURL(e.Zone, repairs[repair].tab)
+}

@@ -1,0 +1,46 @@
+package describe
+
+import (
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
+)
+
+// A Repair is what the author of a safe change must correct, because consent would not get it published.
+type Repair int
+
+// The repairs. With consent, a trial would revert the first two, and the control plane refuse the third.
+const (
+	NoRepair        Repair = iota // consent helps
+	RepairOrigin                  // a pool has no working origin
+	RepairCheck                   // a declared check fails
+	RepairDirectory               // a node cannot serve a directory
+)
+
+// RepairOf decides between consent and repair for a harmful effect.
+func RepairOf(e client.ImpactEffect) Repair {
+	switch {
+	case e.Cause == evidence.CauseNoOrigin:
+		return RepairOrigin
+	case e.Kind == evidence.KindCheck:
+		return RepairCheck
+	case e.Kind == evidence.KindDirectory:
+		return RepairDirectory
+	}
+	return NoRepair
+}
+
+// FirstRepair returns the repair to offer for harmful effects, and those that need it. An origin comes
+// first, because checks fail without one.
+func FirstRepair(effects []client.ImpactEffect) (Repair, []client.ImpactEffect) {
+	needing := map[Repair][]client.ImpactEffect{}
+	for _, e := range effects {
+		repair := RepairOf(e)
+		needing[repair] = append(needing[repair], e)
+	}
+	for _, repair := range []Repair{RepairOrigin, RepairCheck, RepairDirectory} {
+		if needing[repair] != nil {
+			return repair, needing[repair]
+		}
+	}
+	return NoRepair, nil
+}

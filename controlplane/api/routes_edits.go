@@ -1,0 +1,98 @@
+package api
+
+import (
+	"net/http"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/controlplane/liveedit"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/syntax/knownfields"
+)
+
+func (h *Handler) editRoutes() []*route {
+	return []*route{
+		write(route{
+			method: http.MethodPost, pattern: "/v1/edits", access: forUsers, role: "editor", scope: scopeEditRecords,
+			headers: []string{headerIdempotencyKey}, accepted: true, slow: true, limit: MaxLargeBody,
+			summary: "Publish one edit without the zone's saved edits, or queue it (202)",
+		}, h.publishEdit),
+		read(route{
+			pattern: "/v1/sites/{host}/live", access: forUsers, role: "editor", scope: scopeEdit, query: []string{"zone"}, slow: true,
+			summary: "Return a site without its saved edits, as the base of an edit",
+		}, func(c *call) (client.LiveSite, error) {
+			found, version, err := h.plane.LiveEdits().Site(c.r.Context(), c.principal, c.param("host"), c.args["zone"])
+			return client.LiveSite{Site: found, BaseVersion: version}, err
+		}),
+	}
+}
+
+func (h *Handler) publishEdit(c *call, in client.Edit) (*client.EditResult, error) {
+	if err := model.Require(c.principal, model.RoleEditor); err != nil {
+		return nil, err
+	}
+	key, err := c.idempotencyKey()
+	if err != nil {
+		return nil, err
+	}
+	e, err := liveEditOf(in)
+	if err != nil {
+		return nil, err
+	}
+	res, err := h.plane.LiveEdits().Publish(c.r.Context(), c.principal, e, liveedit.Options{
+		Message: in.Message, Override: in.Override, Accept: in.Accept, DryRun: in.DryRun, Base: in.BaseVersion, IdempotencyKey: key,
+	})
+	if err != nil {
+		return nil, err
+	}
+	out := &client.EditResult{
+		Change: c.submitted(res.ChangeResult), Plan: dryRunOf(res.ChangeResult), Refusal: reasonOf(res.Refusal),
+		Zone: res.Zone.String(), NewZone: res.NewZone, BaseVersion: res.Base,
+		Site: res.Site, Access: res.Access(h.strangerTestFor(c.principal)), IfUnpublished: res.IfUnpublished,
+		Warnings: problemsOf(res.Warnings), Doubts: problemsOf(res.Doubts),
+		Revocable: changeOf(res.Revocable),
+	}
+	if res.Refusal != nil {
+		out.Drafts = res.Refusal.Drafts
+	}
+	return out, nil
+}
+
+// liveEditOf returns the one edit of a request.
+func liveEditOf(in client.Edit) (_ liveedit.Edit, err error) {
+	var edits []liveedit.Edit
+	if len(in.Operations) > 0 {
+		edits = append(edits, liveedit.Operations{Zone: in.Zone, Ops: opTextsOf(in.Operations)})
+	}
+	if in.AddSite != nil {
+		edits = append(edits, liveedit.AddSite(*in.AddSite))
+	}
+	if s := in.PutSite; s != nil {
+		put := liveedit.PutSite{Host: s.Host, Zone: in.Zone, Config: s.Config, Replace: s.Replace}
+		if s.KnownFields != "" {
+			put.Known, err = knownfields.Parse(s.KnownFields)
+		}
+		if err != nil {
+			return nil, model.Malformed("", "known_fields", "malformed", "%v", err)
+		}
+		edits = append(edits, put)
+	}
+	if in.RemoveSite != "" {
+		edits = append(edits, liveedit.RemoveSite{Host: in.RemoveSite})
+	}
+	if len(in.Settings) > 0 {
+		edits = append(edits, liveedit.Settings{Zone: in.Zone, Set: in.Settings})
+	}
+	if len(in.Checks) > 0 {
+		edits = append(edits, liveedit.Settings{Zone: in.Zone, Checks: in.Checks})
+	}
+	if t := in.PoolTLS; t != nil {
+		edits = append(edits, liveedit.PoolTLS{Zone: in.Zone, Pool: t.Pool, CA: t.CA, Certificate: t.Certificate, SealedKey: t.SealedKey})
+	}
+	if len(edits) != 1 {
+		return nil, model.Malformed("", "edit", "malformed", "set exactly one of operations, add_site, put_site, remove_site, settings, checks and pool_tls")
+	}
+	if in.Zone != "" && (in.AddSite != nil || in.RemoveSite != "") {
+		return nil, model.Malformed("", "zone", "malformed", "omit it; add_site has its own zone, and remove_site finds the zone by the host")
+	}
+	return edits[0], nil
+}

@@ -1,0 +1,123 @@
+package api
+
+import (
+	"net/http"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+func (h *Handler) siteRoutes() []*route {
+	const one = "/v1/sites/{host}"
+	sites := h.plane.Sites()
+	// Unlike other deletions, this one responds with what it removed and kept.
+	removal := read(route{
+		pattern: one, access: forUsers, role: "editor", scope: scopeEdit, conditional: true, query: []string{"dry_run"},
+		summary: "Remove a site with the records, pools and managed certificates that nothing else uses",
+	}, func(c *call) (client.SiteRemoval, error) {
+		w, err := c.siteWrite()
+		if err != nil {
+			return client.SiteRemoval{}, err
+		}
+		r, err := sites.Remove(c.r.Context(), c.principal, c.param("host"), w)
+		out := client.SiteRemoval{Host: r.Host, Zone: r.Zone, Removed: r.Removed, Kept: r.Kept, Changed: !w.DryRun}
+		for _, p := range r.Problems {
+			out.Problems = append(out.Problems, problemOf(p))
+		}
+		return out, err
+	})
+	removal.method = http.MethodDelete
+	return []*route{
+		write(route{
+			method: http.MethodPost, pattern: "/v1/sites", access: forUsers, role: "editor", scope: scopeEdit, creates: true,
+			summary: "Proxy a host to its origins, creating its zone, record, pool and certificate",
+		}, func(c *call, in client.NewSite) (client.Site, error) {
+			s, err := sites.Add(c.r.Context(), c.principal, edit.SiteRequest(in))
+			return siteOf(s), err
+		}),
+		read(route{
+			pattern: "/v1/sites", access: forUsers, role: "viewer", scope: scopeRead, query: []string{"zone", "limit", "cursor"},
+			summary: "List sites by zone and host. A page that has next may be short or empty",
+		}, func(c *call) (client.Page[client.SavedSite], error) {
+			p, err := c.page()
+			if err != nil {
+				return client.Page[client.SavedSite]{}, err
+			}
+			l, err := sites.List(c.r.Context(), c.principal, c.args["zone"], p)
+			return pageOf(l, keep), err
+		}),
+		read(route{
+			pattern: one, access: forUsers, role: "viewer", scope: scopeRead, summary: "Return a site",
+		}, func(c *call) (client.SavedSite, error) {
+			s, err := sites.Get(c.r.Context(), c.principal, c.param("host"))
+			c.setRevision(s.Revision)
+			return s, err
+		}),
+		write(route{
+			method: http.MethodPut, pattern: one, access: forUsers, role: "editor", scope: scopeEdit, conditional: true,
+			query: []string{"zone", "replace", "dry_run", "check_files"}, summary: "Create a site, or replace its origins and options",
+			headers: replacementHeaders,
+		}, func(c *call, in client.SiteConfig) (client.Site, error) {
+			w, err := c.siteWrite()
+			if err != nil {
+				return client.Site{}, err
+			}
+			checkFiles, err := c.flag("check_files")
+			if err != nil {
+				return client.Site{}, err
+			}
+			s, err := replaceSite(c, sites, in, w)
+			switch {
+			case err != nil:
+			case !w.DryRun:
+				c.setRevision(s.Saved.Revision)
+			case checkFiles:
+				var unchecked []model.Problem
+				unchecked, err = h.plane.FileSync().CheckDirectories(c.r.Context(), c.principal, s.File, s.Host)
+				s.Warnings = append(s.Warnings, unchecked...)
+			}
+			return siteOf(s), err
+		}),
+		removal,
+	}
+}
+
+func replaceSite(c *call, sites *edit.Sites, sent client.SiteConfig, w edit.SiteWrite) (edit.SiteResult, error) {
+	ctx, host := c.r.Context(), c.param("host")
+	var out edit.SiteResult
+	err := replacement[client.SiteConfig]{
+		get: func() (client.SiteConfig, int64, error) {
+			saved, err := sites.Get(ctx, c.principal, host)
+			requested, _ := zone.ParseName(w.Zone) // Put reports an invalid name
+			inOtherZone := w.Zone != "" && requested.String() != saved.Zone
+			if err == nil && inOtherZone {
+				err = model.ErrNotFound
+			}
+			return saved.Config, saved.Revision, err
+		},
+		put: func(config client.SiteConfig, ifRevision int64) (err error) {
+			w.IfRevision = ifRevision
+			out, err = sites.Put(ctx, c.principal, host, config, w)
+			return err
+		},
+	}.run(c, sent)
+	return out, err
+}
+
+func (c *call) siteWrite() (w edit.SiteWrite, err error) {
+	w = edit.SiteWrite{Zone: c.args["zone"], IfRevision: c.condition.revision}
+	if w.Replace, err = c.flag("replace"); err == nil {
+		w.DryRun, err = c.flag("dry_run")
+	}
+	return w, err
+}
+
+func siteOf(s edit.SiteResult) client.Site {
+	out := client.Site{Host: s.Host, Zone: s.Zone, Pool: s.Pool, Origins: s.Origins, ZoneCreated: s.ZoneCreated, Changed: s.Changed, Saved: &s.Saved}
+	for _, w := range s.Warnings {
+		out.Warnings = append(out.Warnings, problemOf(w))
+	}
+	return out
+}

@@ -1,0 +1,40 @@
+package change
+
+import (
+	"github.com/go-json-experiment/json"
+
+	"github.com/guardyn-edge/guardyn/controlplane/model"
+)
+
+// reasonFields is a Reason without its methods.
+type reasonFields Reason
+
+// storedReason adds the causes of a Reason's problems, which their own encoding leaves out.
+type storedReason struct {
+	Fields reasonFields   `json:",inline"`
+	Causes map[int]string `json:"problem_causes,omitempty"` // by index
+}
+
+// MarshalJSON implements json.Marshaler.
+func (r Reason) MarshalJSON() ([]byte, error) {
+	stored := storedReason{Fields: reasonFields(r), Causes: map[int]string{}}
+	for i, p := range r.Problems {
+		if cause := model.DetailOf(p).Cause; cause != "" {
+			stored.Causes[i] = cause
+		}
+	}
+	return json.Marshal(stored, json.Deterministic(true))
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (r *Reason) UnmarshalJSON(data []byte) error {
+	var stored storedReason
+	if err := json.Unmarshal(data, &stored); err != nil {
+		return err
+	}
+	*r = Reason(stored.Fields)
+	for i, p := range r.Problems {
+		r.Problems[i] = model.WithCause(p, stored.Causes[i])
+	}
+	return nil
+}

@@ -1,0 +1,100 @@
+package edit
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/deep"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
+)
+
+// LiveZone is a copy of a live zone, on which an edit runs without saving anything.
+type LiveZone struct {
+	Row model.ZoneRow
+	// IsNew means that Row is not saved.
+	IsNew bool
+	// Live is nil if the zone is not published. Next then starts with the platform's name servers.
+	Live, Next *zone.Zone
+}
+
+// OpenLive returns a copy of a live zone. It requires the editor role.
+func (s *Zones) OpenLive(ctx context.Context, p model.Principal, published Published, ref string) (*LiveZone, error) {
+	for _, deleted := range published.Deleted {
+		if name, _ := zone.ParseName(ref); name == deleted.Name {
+			return nil, errSavedDeletion(name)
+		}
+	}
+	row, err := s.resolver.ZoneFor(ctx, p, model.RoleEditor, ref)
+	if err != nil {
+		return nil, err
+	}
+	return s.copyLive(ctx, p, published, row)
+}
+
+// copyLive is OpenLive for a row, which has only a name if the zone is new.
+func (s *Zones) copyLive(ctx context.Context, p model.Principal, published Published, row model.ZoneRow) (z *LiveZone, err error) {
+	z = &LiveZone{Row: row, IsNew: row.ID == "", Live: published.Zone(row.ID)}
+	if z.Live != nil {
+		z.Next = deep.Copy(z.Live)
+		z.Next.ID, z.Next.Ceilings = "", zone.Ceilings{} // no edit can change these
+		return z, nil
+	}
+	names, err := s.nameServers.Get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	z.Next = &zone.Zone{Name: row.Name, Records: nsRecords(row.Name, names)}
+	slices.SortFunc(z.Next.Records, zone.Record.Compare)
+	if z.IsNew {
+		z.Row, _, err = s.newZone(p, row.Name.String())
+	}
+	return z, err
+}
+
+// Edits returns the edits from z.Live to z.Next. It enforces the size limits of objects.
+func (z *LiveZone) Edits() (edits []change.Edit, err error) {
+	slices.SortFunc(z.Next.Records, zone.Record.Compare)
+	edits, err = change.Between(z.Live, z.Next)
+	if err != nil {
+		return nil, err
+	}
+	// An edit only counts if it survives being stored: an empty map, for example, is read back as none.
+	z.Next, err = change.ItemsOf(z.Next).With(edits)
+	if err != nil {
+		return nil, err
+	}
+	edits, err = change.Between(z.Live, z.Next)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range edits {
+		k, err := kinds.Lookup(e.Kind)
+		if err == nil && len(e.After.Body) > k.MaxBytes {
+			return nil, model.Malformed(z.Row.Name.String(), e.String(), "malformed", "%d bytes exceeds the limit of %d", len(e.After.Body), k.MaxBytes)
+		}
+	}
+	return edits, nil
+}
+
+// SetSettings is like PatchSettings.
+func (z *LiveZone) SetSettings(set map[string]string) error {
+	return setAll(z.Row.Name, &z.Next.Settings, set)
+}
+
+// CreateEmpty saves a new zone without content, because a change can only edit saved zones. It updates
+// z.Row, and returns what deletes the zone again.
+func (s *Zones) CreateEmpty(ctx context.Context, p model.Principal, z *LiveZone) (*change.Deletion, error) {
+	row, err := s.create(ctx, p, z.Row.Name.String(), nil)
+	if errors.Is(err, model.ErrExists) {
+		return nil, change.Because(change.CodePrecondition, "zone %s was created concurrently", z.Row.Name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	z.Row = row
+	return &change.Deletion{Revision: row.Revision, Audit: s.audit.ZoneDeleteEntry(p, row)}, nil
+}

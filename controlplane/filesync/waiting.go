@@ -1,0 +1,84 @@
+package filesync
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// checkWaiting refuses a sync whose result an unfinished change would spoil. A commit that reverts one
+// which is still queued has no edits, but the zones would not stay as its files say.
+func (s *Publisher) checkWaiting(ctx context.Context, p model.Principal, targets []edit.SyncTarget) error {
+	byID := map[zone.ID]edit.SyncTarget{}
+	for _, t := range targets {
+		byID[t.Ref.ID] = t
+	}
+	open, err := s.Queue.List(ctx, change.Filter{Workspace: p.Workspace, Open: true}, model.Page{Limit: change.MaxOpenWorkspace})
+	if err != nil {
+		return err
+	}
+	open = slices.DeleteFunc(open, func(c *change.Change) bool {
+		isUpdate := c.Author.Key != nil // a sync spares what those write
+		return isUpdate || !slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return byID[z.ID].File != nil })
+	})
+	if err := s.Queue.LoadContent(ctx, open); err != nil {
+		return err
+	}
+	for _, c := range open {
+		for i, content := range c.Content.Zones {
+			what, err := spoiledBy(content, byID[c.Zones[i].ID])
+			if err != nil {
+				return err
+			}
+			if what != "" {
+				why := change.Because(change.CodeConflict, "change %s is not published yet, and would make %s differ from the files", c.ID, what)
+				await := remedy.AwaitChange.Run(remedy.Line("change", "wait", c.ID))
+				return change.WithFix(why, "%s; %s", await, remedy.CancelChange.Run(remedy.Line("undo", c.ID)))
+			}
+		}
+	}
+	return nil
+}
+
+// spoiledBy names something that an earlier change alters and the sync does not set again, or returns "".
+func spoiledBy(earlier change.ZoneContent, t edit.SyncTarget) (what string, err error) {
+	if t.File == nil {
+		return "", nil
+	}
+	if earlier.Remove {
+		return "zone " + t.Ref.Name.String(), nil
+	}
+	live := change.ItemsOf(t.Live)
+	edits := earlier.Edits
+	if earlier.Ops != nil {
+		edits, err = change.Resolve(earlier.Ops, live)
+		if _, fails := errors.AsType[*change.Reason](err); err != nil && !fails {
+			return "", err
+		}
+	}
+	rewritten := map[change.Item]bool{}
+	for _, e := range model.Given(t.Content, change.ZoneContent{}).NamedItems() {
+		rewritten[e.Item] = true
+	}
+	for _, e := range edits {
+		records := slices.Concat(e.Before.Records, e.After.Records)
+		isIgnored := slices.ContainsFunc(records, t.File.Ignores) || t.File.IgnoresObject(e.Kind, e.Name)
+		if rewritten[e.Item] || isIgnored {
+			continue
+		}
+		current, err := live.Get(e.Item)
+		if err != nil {
+			return "", err
+		}
+		if !e.ServesAs(current, e.After) {
+			return e.Item.String(), nil
+		}
+	}
+	return "", nil
+}

@@ -1,0 +1,151 @@
+package liveedit
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/syntax/sealedkey"
+	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
+)
+
+// An Edit is what one command or form changes in one zone.
+type Edit interface {
+	// apply opens r.zone, and edits its Next.
+	apply(ctx context.Context, r *run) error
+}
+
+func (r *run) openZone(ctx context.Context, ref string) (err error) {
+	r.zone, err = r.Zones.OpenLive(ctx, r.p, r.published, ref)
+	return err
+}
+
+// errNotLive reports that the edit needs something which the live zone lacks.
+func (r *run) errNotLive(what string) error {
+	return model.Malformed(r.zone.Row.Name.String(), "", CodeNotLive, "the live zone has no %s", what)
+}
+
+// CodeNotLive is the code of the problem that an edit changes or removes something which is not live.
+const CodeNotLive = "not_live"
+
+// Operations sets or removes records and whole objects.
+type Operations struct {
+	Zone string
+	Ops  []change.OpText
+}
+
+func (e Operations) apply(ctx context.Context, r *run) error {
+	if err := r.openZone(ctx, e.Zone); err != nil {
+		return err
+	}
+	ops, err := publish.ParseOpsOf(r.p, r.zone.Row.Name, e.Ops)
+	if err != nil {
+		return err
+	}
+	items := change.ItemsOf(r.zone.Next)
+	edits, err := change.Resolve(ops, items)
+	if err != nil {
+		return err
+	}
+	for _, edited := range edits {
+		r.stated = append(r.stated, edited.Item)
+	}
+	removes := func(op change.Op) bool { return op.Action == change.Remove || op.Action == change.Delete }
+	if len(ops) == 1 && removes(ops[0]) && edits[0].Before.Equal(edits[0].After) {
+		what := ops[0].Item.String()
+		if edits[0].Before.Exists() {
+			what += " with that content"
+		}
+		r.missing = r.errNotLive(what)
+	}
+	overwrites := func(op change.Op) bool {
+		// A first version also gets the platform's name servers, which this operation would leave out.
+		if r.zone.Live == nil && op.Item.Type == zone.TypeNS {
+			return true
+		}
+		return op.Action == change.Set || op.Action == change.Delete
+	}
+	if !slices.ContainsFunc(ops, overwrites) {
+		r.merging = ops
+	}
+	r.zone.Next, err = items.With(edits)
+	return err
+}
+
+// Settings changes single settings and declared checks.
+type Settings struct {
+	Zone string
+	// Set holds values in text form, by key.
+	Set map[string]string
+	// Checks holds checks by name. A zero check is removed.
+	Checks map[string]zone.Check
+}
+
+func (e Settings) apply(ctx context.Context, r *run) (err error) {
+	if err := r.openZone(ctx, e.Zone); err != nil {
+		return err
+	}
+	if len(e.Set) > 0 {
+		if err := r.zone.SetSettings(e.Set); err != nil {
+			return err
+		}
+	}
+	settings := r.zone.Next.Settings
+	if settings.Checks == nil {
+		settings.Checks = map[string]zone.Check{}
+	}
+	for name, check := range e.Checks {
+		switch _, exists := settings.Checks[name]; {
+		case check != zone.Check{}:
+			settings.Checks[name] = check
+		case exists:
+			delete(settings.Checks, name)
+		default:
+			r.missing = r.errNotLive(fmt.Sprintf("check named %.100q", name))
+		}
+	}
+	r.stated = []change.Item{{Kind: kinds.Settings.ID, Name: kinds.SingletonName}}
+	r.zone.Next.Settings, err = settings.Normalize()
+	if err != nil {
+		return model.MalformedBy(r.zone.Row.Name, kinds.Settings.Noun, err)
+	}
+	return nil
+}
+
+// PoolTLS changes the CA or the client certificate of a pool. A nil field keeps its value.
+type PoolTLS struct {
+	Zone, Pool      string
+	CA, Certificate *string
+	SealedKey       string
+}
+
+func (e PoolTLS) apply(ctx context.Context, r *run) error {
+	if err := r.openZone(ctx, e.Zone); err != nil {
+		return err
+	}
+	pool, exists := r.zone.Next.Pools[e.Pool]
+	if !exists {
+		return r.errNotLive(fmt.Sprintf("pool %.100q", e.Pool))
+	}
+	was := pool.TLS
+	pool.TLS.CA = model.Given(e.CA, was.CA)
+	if e.Certificate != nil {
+		pool.TLS.Certificate, pool.TLS.SealedKey = *e.Certificate, e.SealedKey
+	}
+	pool, err := kinds.Pool.Normalize(e.Pool, pool)
+	if err != nil {
+		return model.MalformedBy(r.zone.Row.Name, kinds.Pool.Title(e.Pool), err)
+	}
+	// Encryption is randomised, so a repeated upload would otherwise count as an edit.
+	recipient := sealedkey.Recipient(was.SealedKey)
+	if pool.TLS.Certificate == was.Certificate && recipient != "" && recipient == sealedkey.Recipient(e.SealedKey) {
+		pool.TLS.SealedKey = was.SealedKey
+	}
+	r.zone.Next.Pools[e.Pool] = pool
+	r.stated = []change.Item{{Kind: kinds.Pool.ID, Name: e.Pool}}
+	return nil
+}

@@ -1,0 +1,137 @@
+package publish
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
+	"github.com/guardyn-edge/guardyn/snapshot"
+)
+
+// planned returns each change's part of the plan.
+func (mg *merged) planned() map[*change.Change][]snapshot.ZoneChange {
+	planned := map[*change.Change][]snapshot.ZoneChange{}
+	for _, z := range mg.Plan.Zones {
+		for _, c := range model.Given(mg.zones[z.ID], mergedZone{}).changes {
+			planned[c] = append(planned[c], z)
+		}
+	}
+	return planned
+}
+
+// replay has the nodes replay the merged version, unless none of its changes needs that. It refuses
+// the changes with harmful effects that they do not accept.
+func (m *merger) replay(ctx context.Context, method *rollout.Method, mg *merged) (verdicts, error) {
+	needsReplay := func(c *change.Change) bool { return harmCode(method, termsOf(c, nil, nil)) != "" }
+	if mg.Live == nil || !slices.ContainsFunc(mg.changes, needsReplay) {
+		return nil, nil
+	}
+	if mg.changes[0].Logged { // so are all others, and nodes already serve them
+		for _, c := range mg.changes {
+			c.Checks.Replay = "not run, because the update was checked when it was accepted"
+		}
+		return nil, nil
+	}
+	if err := m.pipeline.replay(ctx, &mg.draft, false); err != nil {
+		return nil, err
+	}
+	if err := m.noteServed(ctx, mg); err != nil {
+		return nil, err
+	}
+	left := verdicts{}
+	harmful := false
+	planned := mg.planned()
+	for _, c := range mg.changes {
+		c.Content.Effects = rollout.EffectsOf(mg.impact.Effects, planned[c])
+		own := evidence.WithoutHosts(mg.impact, func(_, host string) bool { return mg.isColleagues(c, host) })
+		c.Checks.Replay = rollout.CoverageOf(own, planned[c])
+		c.Checks.Warnings = mg.Sides().WarningsOf(own, planned[c])
+		why := admitEffects(method, termsOf(c, nil, planned[c]), mg.harmOf(c, c.Content.Effects))
+		if why == nil {
+			continue
+		}
+		harmful = true
+		if len(mg.changes) == 1 {
+			left[c] = why.asReason(&mg.draft, c)
+		} else if err := m.replayAlone(ctx, method, mg, c, left); err != nil {
+			return nil, err
+		}
+	}
+	if len(left) > 0 {
+		return left, nil
+	}
+
+	// The changes of a batch have the same method, so the first stands for all.
+	first := mg.changes[0]
+	gap := admitCoverage(method, termsOf(first, nil, nil), mg.impact)
+	switch {
+	case gap != nil && gap.code == rollout.CodeImpactUnknown: // no node replayed, and a smaller batch would not help
+		for _, c := range mg.changes {
+			left[c] = gap.asReason(&mg.draft, c)
+		}
+	case gap == nil && !harmful:
+	case len(mg.changes) > 1: // they are harmful only together, or too many to replay
+		mg.halve(left)
+	default:
+		left[first] = gap.asReason(&mg.draft, first)
+	}
+	return left, nil
+}
+
+// noteServed sets mg.served after a replay.
+func (m *merger) noteServed(ctx context.Context, mg *merged) error {
+	if mg.impact.Nodes > 0 {
+		mg.served = true
+		return nil
+	}
+	nodes, err := m.nodes.Active(ctx)
+	mg.served = slices.ContainsFunc(nodes, func(n model.Node) bool { return n.Acked != nil })
+	return err
+}
+
+// replayAlone adds a verdict on c to left if it is harmful without the other changes of mg. Through an
+// alias or a redirect, one of those may be the cause of an effect on c's zone.
+func (m *merger) replayAlone(ctx context.Context, method *rollout.Method, mg *merged, c *change.Change, left verdicts) error {
+	if mg.sharesZone(left, c) {
+		return nil
+	}
+	alone, refused, err := m.check(ctx, mg.Saved, []*change.Change{c})
+	if err != nil || len(refused) > 0 { // it depends on the others
+		return err
+	}
+	refused, err = m.replay(ctx, method, alone)
+	maps.Copy(left, refused)
+	return err
+}
+
+// scrutiny returns what a version of safe changes needs. If only some of them need a trial that the
+// cluster would not run anyway, it also returns those, so that the others need not wait for it.
+func (mg *merged) scrutiny(floor *rollout.Method) (need rollout.Scrutiny, apart []*change.Change) {
+	if !mg.served || !mg.changes[0].Safe {
+		return rollout.ReplayOnly, nil
+	}
+	planned := mg.planned()
+	for _, c := range mg.changes {
+		own := rollout.ReplayOnly
+		for _, z := range planned[c] {
+			own = max(own, mg.Sides().ScrutinyOf(z, mg.impact))
+			retriesBake := z.Repeat != "" && !c.Author.Republishes && c.Author.Key == nil
+			if retriesBake {
+				own = rollout.NeedsTrial
+			}
+		}
+		need = max(need, own)
+		if own == rollout.NeedsTrial {
+			apart = append(apart, c)
+		}
+	}
+	// Changes with a group have been set apart before, or are being retried together.
+	if floor.ConfirmWindow > 0 || len(apart) == len(mg.changes) || mg.changes[0].Group != "" {
+		apart = nil
+	}
+	return need, apart
+}

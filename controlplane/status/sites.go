@@ -1,0 +1,191 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/guardyn-edge/guardyn/controlplane/build"
+	"github.com/guardyn-edge/guardyn/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
+	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/balancer"
+	"github.com/guardyn-edge/guardyn/zone/exposure"
+	"github.com/guardyn-edge/guardyn/zone/site"
+)
+
+// SiteState is a saved site with its publication and health.
+type SiteState struct {
+	site.Saved
+	// State is model.ZoneLive if the site is published as it is saved, and otherwise that of its zone.
+	State  string
+	Health Health
+	// Live is the published site if that differs from the saved one, or else nil.
+	Live *site.Saved
+	// Restricted reports whether the saved and the live rules may refuse some of the site's visitors. It
+	// analyses those rules, so call it only for the sites that are shown.
+	Restricted func() (saved, live bool)
+	// SavedZone and LiveZone are the versions of the site's zone, which must not be modified. The
+	// second may be nil. IsZoneLive means that they serve the same.
+	SavedZone, LiveZone *zone.Zone
+	IsZoneLive          bool
+}
+
+// FoundSites is the result of a Search for sites.
+type FoundSites struct {
+	Items []SiteState // by zone and host
+	// Removed holds the live sites whose removal is only saved, by host.
+	Removed []site.Saved
+	Tally
+}
+
+// SearchSites lists the caller's sites, or only those of the zone ref unless that is empty. It
+// requires the viewer role.
+func (s *Status) SearchSites(ctx context.Context, p model.Principal, ref string, q Search) (found FoundSites, err error) {
+	if err := cmp.Or(model.Require(p, model.RoleViewer), q.normalize()); err != nil {
+		return found, err
+	}
+	scope := surveyScope{own: &build.Selection{Workspace: p.Workspace}}
+	if ref != "" {
+		row, err := s.resolver.ZoneFor(ctx, p, model.RoleViewer, ref)
+		if err != nil {
+			return found, err
+		}
+		scope.only = &build.Selection{Ids: map[zone.ID]string{row.ID: p.Workspace}}
+	}
+	found.Tally = newTally()
+	err = s.survey(ctx, p, scope, func(v *survey) error {
+		var withSites firstZones
+		var ids []zone.ID
+		err := v.each(ctx, func(z *surveyedZone) {
+			found.Removed = append(found.Removed, removedSites(p, z, q.Text)...)
+			if z.saved != nil && len(z.saved.LoadBalancers) > 0 {
+				withSites.add(z)
+				ids = append(ids, z.ID)
+			}
+		})
+		if err != nil {
+			return err
+		}
+		if err := s.assess(ctx, &v.Observations, v.saved, ids); err != nil {
+			return err
+		}
+		for _, z := range withSites.sorted() {
+			for _, state := range v.sitesOf(p, z, q.Text) {
+				found.add(state.State, state.Health.State)
+				if q.selects(state.State, state.Health.State) {
+					found.Items = append(found.Items, state)
+				}
+			}
+		}
+		return nil
+	})
+	slices.SortFunc(found.Removed, func(a, b site.Saved) int { return cmp.Compare(a.Host, b.Host) })
+	return found, err
+}
+
+// removedSites describes the live sites that have text in their host, and that the saved zone lacks.
+func removedSites(p model.Principal, z *surveyedZone, text string) (removed []site.Saved) {
+	if z.live == nil || z.State == model.ZoneLive {
+		return nil
+	}
+	if z.saved == nil && !z.Deleted { // its saved content is unknown
+		return nil
+	}
+	saved := cmp.Or(z.saved, new(zone.Zone))
+	for _, host := range site.Hosts(z.live) {
+		if _, isSaved := balancer.Site(saved, host); !isSaved && strings.Contains(host.String(), text) {
+			removed = append(removed, edit.DescribeSite(p, z.live, host))
+		}
+	}
+	return removed
+}
+
+// restrictedIn is like exposure.RestrictedByRules, but analyses z on first use. z may be nil.
+func restrictedIn(z *zone.Zone) func(host zone.Name) bool {
+	analyse := sync.OnceValue(func() func(zone.Name) bool { return exposure.RestrictedByRules(z.Served()) })
+	return func(host zone.Name) bool {
+		if z == nil || len(z.Rulesets) == 0 {
+			return false
+		}
+		isRestricted := analyse()
+		return isRestricted(host)
+	}
+}
+
+// sitesOf describes the saved sites of a zone that have text in their host.
+func (v *survey) sitesOf(p model.Principal, z surveyedZone, text string) (all []SiteState) {
+	saved, live := z.saved, z.live
+	bySaved := restrictedIn(saved)
+	byLive := restrictedIn(live)
+	for _, host := range site.Hosts(saved) {
+		if !strings.Contains(host.String(), text) {
+			continue
+		}
+		state := SiteState{Saved: edit.DescribeSite(p, saved, host), State: z.State, Health: evidence{}.health()}
+		state.Restricted = func() (bool, bool) { return bySaved(host), byLive(host) }
+		state.SavedZone, state.LiveZone = saved, live
+		state.IsZoneLive = z.State == model.ZoneLive
+		if published, ok := site.Describe(cmp.Or(live, new(zone.Zone)), host); ok {
+			state.Health = v.siteEvidence(z.ID, published).health()
+			if published.Revision == state.Revision && sameObjects(saved, live, host) {
+				state.State = model.ZoneLive
+			} else {
+				state.Live = new(edit.DescribeSite(p, live, host))
+			}
+		}
+		all = append(all, state)
+	}
+	return all
+}
+
+// sameObjects reports whether two versions of a zone have the same load balancer, pools and
+// certificate for a host. It compares encodings, in which empty and absent values are equal.
+func sameObjects(a, b *zone.Zone, host zone.Name) bool {
+	encode := func(z *zone.Zone) string {
+		lb := z.LoadBalancers[host]
+		objects := []any{lb, z.TLSHosts[host].Certificate}
+		for _, name := range slices.Sorted(slices.Values(balancer.Pools(&lb))) {
+			objects = append(objects, z.Pools[name])
+		}
+		text, _ := json.Marshal(objects, json.Deterministic(true)) // normalised objects can be encoded
+		return string(text)
+	}
+	return encode(a) == encode(b)
+}
+
+// siteEvidence narrows the evidence of a zone to one of its published sites.
+func (o *Observations) siteEvidence(id zone.ID, s site.Saved) evidence {
+	belongs := func(host string) bool { return site.DependsOn(s, host) }
+	ofZone := o.evidence[id]
+	e := ofZone
+	e.failure, e.regressed, e.others = "", "", 0
+	e.maintenance = s.Config.Maintenance
+	e.requests = map[string]responses{s.Host: ofZone.requests[s.Host]}
+	if slices.ContainsFunc(o.failingHosts[id], belongs) {
+		e.regressed = s.Host
+	}
+	attributed := 0
+	for _, p := range o.Problems.Items {
+		if p.ZoneID != id || len(p.Hosts) == 0 {
+			continue
+		}
+		attributed++
+		if !slices.ContainsFunc(p.Hosts, belongs) || p.Code.Declaration().Severity != problem.Failing {
+			continue
+		}
+		if e.failure != "" {
+			e.others++
+		}
+		e.failure = p.Summary() // the last is the oldest
+	}
+	if attributed < o.Problems.ByZone[id] {
+		e.doubt = "its zone has a runtime problem that may affect it"
+	}
+	return e
+}

@@ -1,0 +1,201 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/controlplane/ownership"
+	"github.com/guardyn-edge/guardyn/protocol/managed"
+	"github.com/guardyn-edge/guardyn/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// originGrants implements fleet.GrantStore and fleet.DirectoryGrantStore. The column prefix holds a
+// range or a directory.
+type originGrants struct{ db *DB }
+
+// forever is the lifetime of a managed record that must never expire.
+const forever = 100 * 365 * 24 * time.Hour
+
+func (s originGrants) Grants(ctx context.Context) ([]origingrant.Grant, error) {
+	all, err := s.db.single().originGrants(ctx)
+	return all, during("list origin grants", err)
+}
+
+func (q querier) originGrants(ctx context.Context) (all []origingrant.Grant, err error) {
+	const holder = `coalesce(z.workspace_id, d.workspace_id, g.workspace_id)`
+	err = q.each(ctx, func(rows *sql.Rows) (err error) {
+		var prefix, workspace, name string
+		var at time.Time
+		var terms origingrant.Terms
+		err = rows.Scan(&prefix, &workspace, textColumn{&name}, timeColumn{&at}, &terms.Zone, textColumn{&terms.ZoneName}, &terms.Revoked)
+		if err != nil {
+			return err
+		}
+		g, err := grantOf(prefix)
+		g.Workspace, g.WorkspaceName, g.At = workspace, name, at
+		all = append(all, origingrant.WithTerms(g, terms))
+		return err
+	}, `SELECT g.prefix, `+holder+`, w.name, g.granted_at, g.zone_id, coalesce(z.name, d.name), g.revoked FROM edge.origin_grant g
+		LEFT JOIN edge.zone z ON z.id = g.zone_id LEFT JOIN edge.deleted_zone d ON d.id = g.zone_id
+		LEFT JOIN edge.workspace w ON w.id = `+holder+` ORDER BY g.prefix, g.workspace_id, g.zone_id`)
+	return all, err
+}
+
+// grantOf returns a grant with only its range or directory.
+func grantOf(subject string) (origingrant.Grant, error) {
+	if origingrant.IsDirectory(subject) {
+		return origingrant.Grant{Directory: subject}, nil
+	}
+	p, err := netip.ParsePrefix(subject)
+	return origingrant.Grant{Range: p}, err
+}
+
+func (s originGrants) AddGrants(ctx context.Context, p netip.Prefix, workspaces []string, a model.AuditEntry) error {
+	return s.AddSubject(ctx, p.String(), workspaces, a)
+}
+
+func (s originGrants) AddSubject(ctx context.Context, subject string, workspaces []string, a model.AuditEntry) error {
+	g, err := grantOf(subject)
+	if err != nil {
+		return err
+	}
+	// Nodes must know a zone's workspace before the grant, or they would refuse its rightful user.
+	if err := ownership.PublishOwners(ctx, ownerRecords{db: s.db, always: true}); err != nil {
+		return err
+	}
+	return s.change(ctx, a, func(all []origingrant.Grant) ([]origingrant.Grant, error) {
+		for _, ws := range workspaces {
+			g.Workspace, g.At = ws, a.At
+			all = origingrant.Add(all, g)
+		}
+		return all, nil
+	})
+}
+
+func (s originGrants) RemoveGrant(ctx context.Context, p netip.Prefix, workspace string, a model.AuditEntry) error {
+	return s.RemoveSubject(ctx, p.String(), workspace, a)
+}
+
+func (s originGrants) HasSeveralWorkspaces(ctx context.Context) (bool, error) {
+	n, err := s.db.single().workspacesUpToTwo(ctx)
+	return n > 1, during("count workspaces", err)
+}
+
+func (q querier) workspacesUpToTwo(ctx context.Context) (int, error) {
+	return q.countRows(ctx, `(SELECT 1 FROM edge.workspace LIMIT 2) AS w`)
+}
+
+func (s originGrants) RemoveSubject(ctx context.Context, subject, workspace string, a model.AuditEntry) error {
+	return s.change(ctx, a, func(all []origingrant.Grant) ([]origingrant.Grant, error) {
+		left, found := origingrant.Revoke(all, subject, workspace)
+		if !found {
+			return nil, model.ErrNotFound
+		}
+		return left, nil
+	})
+}
+
+func (s originGrants) SendOwners(ctx context.Context, zones []zone.ID) error {
+	return during("publish the owners of zones", s.db.write(ctx, func(q querier) error {
+		now, err := q.now(ctx)
+		if err != nil {
+			return err
+		}
+		var records []seal.ManagedRecord
+		err = q.eachIn(ctx, scanOwner(&records, now.Add(ownership.Lifetime)), `
+			SELECT z.id, z.workspace_id FROM edge.zone z LEFT JOIN edge.managed_record m ON m.kind = '`+managed.KindOwner+`' AND m.zone = z.id
+			WHERE z.id IN (?) AND (m.zone IS NULL OR `+otherOwner+`)`, textArgs(zones))
+		if err == nil && len(records) > 0 {
+			_, err = q.putManaged(ctx, records, now)
+		}
+		return err
+	}))
+}
+
+// change edits the grants under the directory's lock, and sends the result to nodes.
+func (s originGrants) change(ctx context.Context, a model.AuditEntry, edit func([]origingrant.Grant) ([]origingrant.Grant, error)) error {
+	return s.db.writeDirectory(ctx, func(q querier) error {
+		before, err := q.originGrants(ctx)
+		if err != nil {
+			return err
+		}
+		after, err := edit(before)
+		if err != nil {
+			return err
+		}
+		value, err := origingrant.EncodeAll(after)
+		if err != nil {
+			return err
+		}
+		if err := q.replaceGrants(ctx, before, after); err != nil {
+			return err
+		}
+		return q.putPermanent(ctx, seal.ManagedRecord{Kind: managed.KindOriginGrants, Zone: managed.NoZone, Name: managed.OwnerName, Value: value})
+	}, a)
+}
+
+// replaceGrants stores the difference between two lists of grants.
+func (q querier) replaceGrants(ctx context.Context, before, after []origingrant.Grant) error {
+	for _, g := range grantsNotIn(after, before) {
+		_, err := q.exec(ctx, `DELETE FROM edge.origin_grant WHERE prefix = $1 AND workspace_id = $2 AND zone_id = $3`, grantKey(g)...)
+		if err != nil {
+			return err
+		}
+	}
+	return q.insertGrants(ctx, grantsNotIn(before, after))
+}
+
+// grantsNotIn returns the grants that others lacks.
+func grantsNotIn(others, grants []origingrant.Grant) []origingrant.Grant {
+	known := map[origingrant.Grant]bool{}
+	for _, g := range others {
+		known[g] = true
+	}
+	return slices.DeleteFunc(slices.Clone(grants), func(g origingrant.Grant) bool { return known[g] })
+}
+
+// grantKey returns the prefix, workspace_id and zone_id of a grant's row.
+func grantKey(g origingrant.Grant) []any {
+	if id := origingrant.TermsOf(g).Zone; id != "" {
+		return []any{g.Directory, "", string(id)}
+	}
+	return []any{g.Subject(), g.Workspace, ""}
+}
+
+// insertGrants stores new grants, and sends the inherited ones to nodes.
+func (q querier) insertGrants(ctx context.Context, grants []origingrant.Grant) error {
+	var rows [][]any
+	var records []seal.ManagedRecord
+	for _, g := range grants {
+		terms := origingrant.TermsOf(g)
+		rows = append(rows, append(grantKey(g), timeArg(g.At), terms.Revoked))
+		if terms.Zone != "" {
+			name, value := origingrant.EncodeInherited(g)
+			records = append(records, seal.ManagedRecord{Kind: managed.KindInheritedGrant, Zone: terms.Zone, Name: name, Value: value})
+		}
+	}
+	err := q.insertAll(ctx, `edge.origin_grant (prefix, workspace_id, zone_id, granted_at, revoked)`, rows)
+	if err != nil || records == nil {
+		return err
+	}
+	return q.putPermanent(ctx, records...)
+}
+
+// putPermanent writes managed records that never expire.
+func (q querier) putPermanent(ctx context.Context, records ...seal.ManagedRecord) error {
+	now, err := q.now(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range records {
+		records[i].Expires = now.Add(forever)
+	}
+	_, err = q.putManaged(ctx, records, now)
+	return err
+}

@@ -1,0 +1,2 @@
+// Package cgi speaks to scripts: CGI variables for functions and PHP, and the FastCGI protocol.
+package cgi

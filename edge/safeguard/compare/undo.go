@@ -1,0 +1,272 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/decision"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/replay"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
+)
+
+// The control plane waits 750 ms for all nodes to check an undo. These two steps must fit in that.
+const (
+	undoSamplingTime   = 100 * time.Millisecond
+	undoConnectTimeout = 500 * time.Millisecond
+)
+
+// CheckUndo is Compare for an urgent undo. It sends no requests, because the present origin's responses
+// may be the reason for the undo. It checks directories, runs the checks that need no server, and
+// connects to the origins that the undo returns to.
+//
+// For example, a site moved from blue to green, and blue was shut down. The undo is harmful if green
+// accepts a connection and blue does not. If both fail, visitors have nothing to lose.
+func (b *Backends) CheckUndo(ctx context.Context, c *replay.Comparison, recorder *traffic.Recorder) *evidence.Impact {
+	plans, results := b.newPlans(ctx, c, recorder)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // ends the attempts whose result was not needed
+	dialer := &undoDialer{recorder: recorder, attempts: map[attemptKey]*attempt{}}
+	var running sync.WaitGroup
+	for _, p := range plans {
+		running.Go(func() {
+			p.undo = true
+			p.addChecks()
+			p.runChecks(ctx)
+			moves := p.moves(ctx)
+			if len(moves) > 0 && !b.mayTryUndo(p) {
+				p.untried = true
+				return
+			}
+			p.tryMoves(ctx, dialer, moves)
+		})
+	}
+	running.Wait()
+	for _, p := range plans {
+		result := p.result()
+		if p.untried {
+			const text = "some origins were not tried, because of the limit on connections; check them with gdn doctor"
+			e := p.effect(p.change.Name(), &harm{harmConnect, "undo", text}, "limit")
+			e.Kind, e.Harmful = evidence.KindWarning, false
+			result.Effects = append(result.Effects, e)
+		}
+		results = append(results, result)
+	}
+	return evidence.MergeImpact(results...)
+}
+
+// mayTryUndo limits the rate at which a zone's dry runs make every node open connections.
+func (b *Backends) mayTryUndo(p *plan) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.recentOf(p.change.After).undone.take(time.Now(), 0)
+}
+
+// A move sends some requests of a host to other origins.
+type move struct {
+	host string
+	// from is empty if the node serves the requests itself, as from files.
+	from, to []endpoint
+}
+
+func (e endpoint) sameAs(other endpoint) bool { return e.text == other.text }
+
+// moves lists the moves of the zone's existing hosts, their paths, and the pools that rules select.
+func (p *plan) moves(ctx context.Context) []move {
+	var samples []traffic.Sample
+	if p.forwards {
+		samples, _ = p.recorder.Samples(p.change.Before)
+	}
+	return p.movesOf(ctx, samples)
+}
+
+// movesOf is like moves, but tries the zone's rules only on front pages and the given samples.
+func (p *plan) movesOf(ctx context.Context, samples []traffic.Sample) (all []move) {
+	if !p.forwards {
+		return nil
+	}
+	before, after := p.change.Before, p.change.After
+	add := func(host string, from, to []endpoint) {
+		if len(to) == 0 || slices.EqualFunc(from, to, endpoint.sameAs) {
+			return
+		}
+		isListed := slices.ContainsFunc(all, func(m move) bool {
+			return slices.EqualFunc(m.from, from, endpoint.sameAs) && slices.EqualFunc(m.to, to, endpoint.sameAs)
+		})
+		if !isListed {
+			all = append(all, move{host, from, to})
+		}
+	}
+	addBackends := func(host string, was, now *decision.Decision) {
+		fromPrimary, fromStandby := endpointsOf(before, host, was)
+		toPrimary, toStandby := endpointsOf(after, host, now)
+		add(host, fromPrimary, toPrimary)
+		// A standby gets no visitors yet, so it matters only if it replaces one that works.
+		if len(fromStandby) > 0 && !slices.EqualFunc(fromPrimary, toStandby, endpoint.sameAs) {
+			add(host, fromStandby, toStandby)
+		}
+	}
+	hosts := p.existingHosts()
+	for _, host := range hosts {
+		for _, path := range slices.Concat([]string{"/"}, sitePaths(before, host), sitePaths(after, host)) {
+			addBackends(host, siteBackend(before, host, path), siteBackend(after, host, path))
+		}
+	}
+	if before.Rules == nil && after.Rules == nil {
+		return all
+	}
+
+	// Only a request shows which backend a rule takes it from.
+	var requests []traffic.Request
+	for _, host := range hosts {
+		requests = append(requests, frontPageOf(p.After, strings.Replace(host, "*", "any", 1)))
+	}
+	for _, s := range samples {
+		requests = append(requests, s.Request())
+	}
+	ctx, cancel := context.WithTimeout(ctx, undoSamplingTime)
+	defer cancel()
+	for i := 0; i < len(requests) && ctx.Err() == nil; i++ {
+		if r := p.routeOf(&requests[i]); r != nil && r.backend {
+			addBackends(r.after.Last.Host, r.before.Decision, r.after.Decision)
+		}
+	}
+	routed := routedPools(before)
+	for _, name := range routedPools(after) {
+		to := poolEndpoints(after, name)
+		hasRequest := slices.ContainsFunc(all, func(m move) bool { return slices.EqualFunc(m.to, to, endpoint.sameAs) })
+		if slices.Contains(routed, name) {
+			add(p.hostOfPool(name), poolEndpoints(before, name), to)
+		} else if !hasRequest {
+			add(p.hostOfPool(name), nil, to)
+		}
+	}
+	return all
+}
+
+// sitePaths returns the prefixes for which the site of host has options.
+func sitePaths(z *edge.Zone, host string) []string {
+	site := decision.SiteOf(z, host)
+	if site == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(site.Config.Paths))
+}
+
+// siteBackend returns the backend of a path, for a request that matches no rule.
+func siteBackend(z *edge.Zone, host, path string) *decision.Decision {
+	site := decision.SiteOf(z, host)
+	if site == nil {
+		return new(decision.Decision)
+	}
+	return decision.BackendOf(site.Route(path))
+}
+
+// endpointsOf returns the origins that serve d while they are healthy, and those that take over.
+func endpointsOf(z *edge.Zone, host string, d *decision.Decision) (primary, standby []endpoint) {
+	if !d.ReachesOrigin() {
+		return nil, nil
+	}
+	pools, _ := d.Pools(z, host)
+	if len(pools) == 0 {
+		return hostEndpoints(z, host), nil
+	}
+	for i, name := range pools {
+		if primary = poolEndpoints(z, name); len(primary) > 0 {
+			return withRoot(primary, decision.PHP(d)), poolEndpoints(z, pools[i+1:]...)
+		}
+	}
+	return nil, nil
+}
+
+// tryMoves adds a failed connectCase for each origin that would turn visitors away.
+func (p *plan) tryMoves(ctx context.Context, d *undoDialer, moves []move) {
+	// A silent origin uses up all the time, so both sides of every move start at once.
+	to, from := make([][]*attempt, len(moves)), make([][]*attempt, len(moves))
+	for i, m := range moves {
+		to[i] = d.start(ctx, p.change.After, m.host, m.to)
+		from[i] = d.start(ctx, p.change.Before, m.host, m.from)
+		if len(to[i]) < len(m.to) || len(from[i]) < len(m.from) {
+			p.untried = true
+		}
+	}
+	for i, m := range moves {
+		needed := slices.DeleteFunc(slices.Clone(to[i]), func(a *attempt) bool { return slices.ContainsFunc(m.from, a.sameAs) })
+		// An undo that only removes origins must leave one that works.
+		if len(needed) == 0 && !slices.ContainsFunc(to[i], (*attempt).succeeds) {
+			needed = to[i]
+		}
+		for _, a := range needed {
+			if a.succeeds() {
+				continue
+			}
+			worksNow := len(m.from) == 0 || slices.ContainsFunc(from[i], (*attempt).succeeds)
+			if worksNow {
+				p.connects = append(p.connects, &connectCase{endpoint: a.endpoint, host: m.host, checked: true, problem: a.problem})
+			}
+		}
+	}
+}
+
+// undoDialer makes up to maxConnects connections for one undo, and shares their results.
+type undoDialer struct {
+	recorder *traffic.Recorder
+
+	mu       sync.Mutex
+	attempts map[attemptKey]*attempt
+}
+
+type attemptKey struct{ host, endpoint string }
+
+// An attempt is a connection to an origin.
+type attempt struct {
+	endpoint
+	done    chan struct{}
+	problem string // set before done is closed
+}
+
+// succeeds waits for the attempt to end.
+func (a *attempt) succeeds() bool {
+	<-a.done
+	return a.problem == ""
+}
+
+// start returns an attempt for each of the endpoints that are within the limit.
+func (d *undoDialer) start(ctx context.Context, z *edge.Zone, host string, endpoints []endpoint) (started []*attempt) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, e := range endpoints {
+		key := attemptKey{host, e.text}
+		if d.attempts[key] == nil {
+			if len(d.attempts) == maxConnects {
+				continue
+			}
+			d.attempts[key] = &attempt{endpoint: e, done: make(chan struct{})}
+			go d.connect(ctx, z, host, d.attempts[key])
+		}
+		started = append(started, d.attempts[key])
+	}
+	return started
+}
+
+func (d *undoDialer) connect(ctx context.Context, z *edge.Zone, host string, a *attempt) {
+	defer close(a.done)
+	ctx, cancel := context.WithTimeout(ctx, undoConnectTimeout)
+	defer cancel()
+	host, wildcard := strings.CutPrefix(host, "*.")
+	err := traffic.Connect(ctx, d.recorder, z, host, a.origin, a.record)
+	switch {
+	case err == nil, errors.Is(err, traffic.ErrNotSent): // a node without a proxy has no visitors
+	case ctx.Err() != nil:
+		a.problem = connectionProblem(context.DeadlineExceeded)
+	case wildcard && a.failedInHandshake(err): // visitors may use another server name
+	default:
+		a.problem = connectionProblem(err)
+	}
+}

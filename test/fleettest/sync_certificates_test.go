@@ -1,0 +1,136 @@
+package fleettest_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/test/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+func TestSyncKeepsTheCertificatesOfAHook(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startUploadFleet(t)
+		template := testcert.Server("www.example.com")
+		template.NotAfter = time.Now().Add(2 * time.Minute)
+		inGit := certificateFiles{Pair: testcert.New(template, nil)}
+		inGit.cert, inGit.key = inGit.Write(t.TempDir(), "www")
+		f.succeeds(inGit.publish() + " --accept-disruption")
+
+		r := repository{fleet: f.fleet, dir: t.TempDir()}
+		export := func() (file, notes string) {
+			_, notes = f.gdn(exitGood, "export", "-o", r.dir)
+			text, err := os.ReadFile(filepath.Join(r.dir, "example.com.yaml"))
+			f.Must(text, err)
+			return strings.TrimPrefix(string(text), "zone: example.com\n"), notes
+		}
+		file, notes := export()
+		wantText(t, notes, "ignore_certificates")
+		const ignore = `ignore_certificates: ["www.example.com"]`
+
+		// Without the field, a certificate in git is an edit like any other.
+		f.renew(50)
+		wantText(t, r.sync(exitGood, "--now"), "replaces a newer one", ignore)
+		f.presents(inGit)
+
+		merge := func(text string, want certificateFiles) {
+			t.Helper()
+			r.write("example.com", strings.Replace(file, "- good", "- "+text, 1)+ignore+"\n")
+			wantText(t, r.sync(exitGood, "--now"), "keeps what it has")
+			f.answers("v.example.com", dns.TypeTXT, text)
+			f.presents(want)
+		}
+		merge("first", f.renew(60))
+		last := f.renew(90)
+		elapse(3 * time.Minute)
+		f.execSQL(`DELETE FROM change`)
+		r.write("example.com", file)
+		wantText(t, r.sync(exitError, "--now"), "expired", ignore)
+		merge("second", last)
+
+		if file, _ = export(); !strings.Contains(file, "ignore_certificates") || strings.Contains(file, "tls_hosts") {
+			t.Errorf("the export is:\n%s", file)
+		}
+		wantText(t, r.sync(exitGood, "--prune"), "No edits")
+
+		// A renewal that waits in the queue is no conflict.
+		f.succeeds("change freeze")
+		f.succeeds(f.issue(100, "www.example.com").publish() + " --wait=false")
+		r.sync(exitGood, "--now")
+	})
+}
+
+func TestHookLeavesAManagedHostManaged(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startUploadFleet(t)
+		f.succeeds("tls add example.com www --managed --now")
+		for _, command := range []string{f.first.publish(), f.first.publish() + " --json", f.first.save() + " --now", f.first.save()} {
+			f.succeeds(command)
+			f.matches("tls show example.com", "managed")
+			f.wantNoDraft()
+		}
+
+		// Until the first issue, only the hook can renew the host.
+		f.renew(45)
+		renewed := f.issue(60, "www.example.com")
+		f.matches(renewed.publish(), "stays managed", "uploading a certificate valid until")
+		f.presents(renewed)
+		f.matches("tls show example.com", "managed")
+		f.wantNoDraft()
+		f.isRefused(f.first.publish(), "already has a newer certificate", "a certificate valid until")
+		f.presents(renewed)
+
+		f.succeeds(renewed.publish() + " --force")
+		f.matches("tls show example.com", "!managed")
+
+		// A host that has no certificate yet loses nothing.
+		f.succeeds("tls add example.com new --managed --now")
+		token := regexp.MustCompile(`gdn_\S+`).FindString(f.succeeds("token create hook --zone example.com --allow edit,publish"))
+		first := strings.Replace(f.issue(60, "new.example.com").publish(), " www ", " new ", 1)
+		f.succeeds(first + " --token-file " + f.saveFile("token", token))
+	})
+}
+
+func TestHookNeedsConsentAfterTheFirstIssue(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f, ctx := startUploadFleet(t), t.Context()
+		f.succeeds("tls add example.com www --managed --now")
+		hosts, err := f.API.ZoneCertificates(ctx, rig.Zone, client.PageOptions{})
+		f.Must(hosts, err)
+		workspace, err := f.Control.Store().WorkspaceByName(ctx, "Acme")
+		f.Must(workspace, err)
+		issued := certstate.Host{
+			Key: certstate.Key{Zone: zone.ID(hosts.Items[0].ZoneID), Name: "www.example.com"}, Workspace: workspace.ID,
+			Issued: certstate.Issued{NotBefore: time.Now(), NotAfter: time.Now().AddDate(0, 0, 90)},
+		}
+		store := f.Control.Store().Certificates()
+		f.Must(nil, store.AcquireLease(ctx, "test", time.Hour))
+		f.Must(store.Save(ctx, "test", certstate.Change{Host: issued}))
+
+		renewed := f.issue(60, "www.example.com")
+		accept := f.isRefused(renewed.publish(), "has a managed certificate")
+		f.matches("tls show example.com", "managed")
+		f.succeeds(renewed.publish() + accept)
+		f.presents(renewed)
+		f.matches("tls show example.com", "!managed")
+	})
+}
+
+func TestHookDoesNotPublishADraftThatMakesItsHostManaged(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startUploadFleet(t)
+		f.succeeds("tls add example.com www --managed")
+		f.isRefused(f.issue(60, "www.example.com").publish())
+		f.presents(f.first)
+		f.matches("tls status", "no managed certificate is published")
+	})
+}
