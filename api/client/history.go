@@ -19,9 +19,6 @@ func (s *Scope) addTo(q url.Values) {
 	if q.Set("workspace", s.Workspace); len(s.Zones) > 0 {
 		q.Set("zones", strings.Join(s.Zones, ","))
 	}
-	if s.Site != "" {
-		q.Set("site", s.Site)
-	}
 }
 
 // ZoneStatus is like [Client.Config] for one zone. An operator can name a zone of any workspace.

@@ -12,9 +12,6 @@ type Scope struct {
 	Zones []string `json:"zones,omitempty"`
 	// Workspace is the name or ID of a workspace.
 	Workspace string `json:"workspace,omitempty"`
-	// Site is the host that a plan or apply is made for. The other saved edits of Zones are then left out
-	// if replay has predicted harm for them. A rollback ignores it.
-	Site string `json:"site,omitempty" doc:"The host that an apply is made for. Other saved edits are left out if replay has predicted harm for them."`
 }
 
 // ZoneStates describes the zones of a workspace.

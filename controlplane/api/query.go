@@ -41,7 +41,6 @@ func queryParameters() map[string]parameter {
 		"check_files": {"With dry_run, fail if a node cannot serve a directory that the site would gain.", yes},
 		"zones":       {"Only these zones, as comma-separated names or IDs.", text},
 		"workspace":   {"Only the zones of this workspace, by name or ID.", text},
-		"site":        {"With zones, leave out the saved edits for which replay has predicted harm, except those of this host.", text},
 		"for_apply":   {"Only what the caller's apply would publish, and with the editors. An operator's leaves out other workspaces that require review.", yes},
 		"expect":      {"The hash that the apply expects. That of an open review request selects only its edits. It implies for_apply.", text},
 		"waiting":     {"Only the open and approved requests, and the rejected ones whose edits are still saved, on one page.", yes},
@@ -107,6 +106,12 @@ func (c *call) readQuery() error {
 	values, err := url.ParseQuery(raw)
 	if err != nil {
 		return badQuery([]client.Problem{{Code: "bad_query", Message: err.Error()}})
+	}
+	// On bad_query, the CLI of 0.9.0 silently drops site, and publishes the edits that it was to leave out.
+	if isPlan := slices.Contains(c.route.query, "for_apply"); isPlan && values.Has("site") {
+		return model.Malformed("", "parameter site", "client_outdated",
+			"gdn site --publish and gdn apply --site are no longer supported, so nothing was published; "+
+				"publish one edit with --now, or all saved edits of the zone with gdn apply --safe --zone ZONE")
 	}
 	var problems []client.Problem
 	c.args = make(map[string]string, len(values))

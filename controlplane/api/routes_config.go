@@ -31,7 +31,7 @@ func (h *Handler) configRoutes() []*route {
 			summary: "Return the public key for encrypting TLS private keys before upload",
 		}, h.secretRecipient),
 		read(route{
-			pattern: "/v1/config/plan", access: forOperators, scope: scopePlan, query: []string{"hold_broken", "verbose", "zones", "workspace", "site", "for_apply", "expect"},
+			pattern: "/v1/config/plan", access: forOperators, scope: scopePlan, query: []string{"hold_broken", "verbose", "zones", "workspace", "for_apply", "expect"},
 			slow:    true,
 			summary: "Return the changes that an apply would publish",
 		}, h.plan),

@@ -16,7 +16,7 @@ import (
 func (h *Handler) evidenceRoutes() []*route {
 	return []*route{
 		act(route{
-			pattern: "/v1/config/impact", access: forOperators, scope: scopePublish, query: []string{"hold_broken", "verbose", "zones", "workspace", "site", "for_apply", "expect"},
+			pattern: "/v1/config/impact", access: forOperators, scope: scopePublish, query: []string{"hold_broken", "verbose", "zones", "workspace", "for_apply", "expect"},
 			slow:    true,
 			summary: "Return the plan and its impact on recent traffic, which the nodes replay",
 		}, func(c *call) (*client.Plan, error) { return c.plan(h.plane.History().Reviewer.PlanImpact) }),

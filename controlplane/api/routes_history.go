@@ -139,7 +139,7 @@ func invalidVersion() error {
 func (c *call) zoneScope() *build.Scope {
 	workspace, byWorkspace := c.args["workspace"]
 	if zones, ok := c.args["zones"]; ok {
-		return build.ForSite(&build.Scope{Zones: strings.Split(zones, ","), Workspace: workspace}, c.args["site"])
+		return &build.Scope{Zones: strings.Split(zones, ","), Workspace: workspace}
 	}
 	if byWorkspace {
 		return &build.Scope{Workspace: workspace}
@@ -151,7 +151,7 @@ func scopeOf(s *client.Scope) *build.Scope {
 	if s == nil {
 		return nil
 	}
-	return build.ForSite(&build.Scope{Zones: s.Zones, Workspace: s.Workspace}, s.Site)
+	return &build.Scope{Zones: s.Zones, Workspace: s.Workspace}
 }
 
 func restoreResultOf(r *history.Restored) *client.RestoreResult {

@@ -149,12 +149,8 @@ func (s *Builder) previewOnly(ctx context.Context, saved *Saved, d *ZoneDraft, e
 
 // previewWithout builds the selection with some items at their live values, as warnings explain.
 func (s *Builder) previewWithout(ctx context.Context, saved *Saved, sel *Selection, r Options, omitted []omission, warnings []snapshot.Problem) (Preview, error) {
-	preview := s.previewAllowed
-	if forSite := r.Scope != nil && r.Scope.site != ""; forSite {
-		preview = s.previewForSite
-	}
 	if len(omitted) == 0 {
-		return preview(ctx, saved, sel, r)
+		return s.previewAllowed(ctx, saved, sel, r)
 	}
 	rows := *saved
 	rows.Zones = slices.Clone(rows.Zones)
@@ -169,7 +165,7 @@ func (s *Builder) previewWithout(ctx context.Context, saved *Saved, sel *Selecti
 			return Preview{}, err
 		}
 	}
-	pre, err := preview(ctx, &rows, sel, r)
+	pre, err := s.previewAllowed(ctx, &rows, sel, r)
 	if invalid, ok := errors.AsType[*model.ProblemsError](err); ok {
 		// The other edits of a zone may depend on a rejected one.
 		for _, w := range model.ProblemsOf(warnings) {

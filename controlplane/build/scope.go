@@ -19,7 +19,6 @@ type Scope struct {
 	Workspace string   // name or ID
 
 	ids       map[zone.ID]string // set instead of Zones by the control plane itself
-	site      string             // see ForSite
 	optional  bool               // ignore the Zones that do not exist
 	forTenant bool               // problems must not name nodes
 	vouched   bool               // the tenant may publish unverified zones; see model.Vouches
@@ -35,13 +34,6 @@ func ScopeForEditor(ids []zone.ID, workspace string) *Scope {
 	for _, id := range ids {
 		sc.ids[id] = workspace
 	}
-	return sc
-}
-
-// ForSite makes sc leave out the saved edits that need consent, except those of the site host. It does
-// nothing if host is empty.
-func ForSite(sc *Scope, host string) *Scope {
-	sc.site = strings.ToLower(strings.TrimSuffix(host, "."))
 	return sc
 }
 
@@ -87,9 +79,6 @@ func (s *Builder) ResolveScope(ctx context.Context, sc *Scope) (*Selection, erro
 		return &Selection{Ids: maps.Clone(sc.ids), Named: []map[zone.ID]string{sc.ids}}, nil
 	case len(sc.Zones) == 0 && sc.Workspace == "", len(sc.Zones) > MaxScopeZones:
 		return nil, model.Malformed("", "scope", "scope_invalid", "name a workspace, or 1 to %d zones", MaxScopeZones)
-	}
-	if sc.site != "" && len(sc.Zones) == 0 {
-		return nil, model.Malformed("", "scope", "scope_invalid", "name the zone of site %.300q", sc.site)
 	}
 	sel := &Selection{}
 	if sc.Workspace != "" {

@@ -29,7 +29,6 @@ func PublishScope(p model.Principal, action model.TokenAction, requested *Scope)
 			return nil, fmt.Errorf("zone %.300q is %w", ref, model.ErrOutOfScope)
 		}
 	}
-	sc.site = requested.site
 	if len(requested.Zones) > 0 {
 		sc.Zones, sc.optional = requested.Zones, false
 	} else if requested.Workspace == "" {

@@ -94,7 +94,7 @@ func (u Undone) Parts(z snapshot.SelectedZone) []string {
 	if z.Live == nil || z.Served == nil {
 		return nil
 	}
-	_, parts, _ := refused.Omit(z.Live, z.Served, refused.Stopped{Undone: u.stopped}, "") // without them, the fix only lacks its command
+	parts, _ := refused.Repeated(z.Live, z.Served, u.stopped) // without them, the fix only lacks its command
 	return refused.SafeDiscard(z.Live, z.Served, parts)
 }
 

@@ -155,6 +155,3 @@ func CheckMessage(message string) *Problem {
 	}
 	return nil
 }
-
-// CodeEditLeftOut is the code of the warning that the plan for one site omits a saved edit.
-const CodeEditLeftOut = "edit_left_out"

@@ -28,13 +28,13 @@ func withoutRemovedFlags(line string) string {
 }
 
 // removedFields matches items of flattenAPI.
-var removedFields = regexp.MustCompile(`/v1/cluster/settings .* on_bake_harm\b|/v1/node/update .* more\b`)
+var removedFields = regexp.MustCompile(`/v1/cluster/settings .* on_bake_harm\b|/v1/node/update .* more\b| query site\b| scope properties site\b`)
 
 // removedDeclarations has names in declarations.txt.
 var removedDeclarations = []string{
-	"on_bake_harm", "on_bake_harm_invalid", "more",
+	"on_bake_harm", "on_bake_harm_invalid", "more", "edit_left_out", "site",
 	"history_unsupported", "rollout_unavailable", "store_unsupported", "sync_unsupported",
 }
 
 // removedNames matches names of the Go API.
-var removedNames = regexp.MustCompile(`^(api/client\.ClusterSettings(Edit)?\.OnBakeHarm|node\.(\(\*)?Agent\)?\.ForbidDowngrade):`)
+var removedNames = regexp.MustCompile(`^(api/client\.ClusterSettings(Edit)?\.OnBakeHarm|api/client\.Scope\.Site|node\.(\(\*)?Agent\)?\.ForbidDowngrade):`)

@@ -178,10 +178,10 @@ func TestNewSiteWaitsForTheRuleThatClosesIt(t *testing.T) {
 		f.block(`ip.src != ip("192.0.2.1")`)
 		f.isRefused("apply --safe")
 		const together = "apply --safe --zone example.com"
-		f.succeeds("site add admin.example.com --no-tls --origin http://" + f.Origin("private"))
-		_, err := f.applyForSite("admin.example.com")
-		wantText(t, wantCode(t, err, "exposure").Error(), "ruleset custom", "gdn "+together)
+		addAdmin := "site add admin.example.com --no-tls --origin http://" + f.Origin("private")
+		f.rejects(strings.Fields(addAdmin+" --now"), "ruleset custom")
 		f.strangerGets("http://admin.example.com/", http.StatusNotFound)
+		f.succeeds(addAdmin)
 		f.consents(together)
 		f.strangerGets("http://admin.example.com/", http.StatusForbidden)
 	})

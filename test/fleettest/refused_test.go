@@ -3,7 +3,6 @@ package fleettest_test
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -113,19 +112,6 @@ func TestRefusedEditNeedsConsentAfterItsSamplesAreLost(t *testing.T) {
 	}
 }
 
-// applyForSite applies the zone with the API's scope.site, and waits for the nodes. It returns the
-// warnings of the plan.
-func (f fleet) applyForSite(host string) (warnings string, _ error) {
-	f.t.Helper()
-	scope := &client.Scope{Zones: []string{rig.Zone}, Site: host}
-	result, err := f.API.Apply(f.t.Context(), client.ApplyRequest{Safe: true, Scope: scope})
-	if err != nil {
-		return "", err
-	}
-	f.gdn(exitGood, "change", "wait", result.Change.ID)
-	return fmt.Sprint(result.Plan.Warnings), nil
-}
-
 func TestAnotherSiteIsPublishedWithoutARefusedEdit(t *testing.T) {
 	onEachDatabase(t, func(t *testing.T, database rig.Option) {
 		f := startWiki(t, database)
@@ -135,12 +121,7 @@ func TestAnotherSiteIsPublishedWithoutARefusedEdit(t *testing.T) {
 		f.loseSamples()
 		f.matches("status", "the saved edit of wiki.example.com needs consent", "!goes live on the next apply")
 
-		f.gdn(exitGood, "record", "add", rig.Zone, "draft", "TXT", "included")
-		f.gdn(exitGood, "site", "add", "docs.example.com", "--origin", f.Origin("docs"), "--no-tls")
-		warnings, err := f.applyForSite("docs.example.com")
-		f.Must(nil, err)
-		wantText(t, warnings, "left out the saved edit of wiki.example.com", "gdn discard example.com wiki.example.com")
-		f.answers("draft.example.com", dns.TypeTXT, "included")
+		f.gdn(exitGood, "site", "add", "docs.example.com", "--origin", f.Origin("docs"), "--no-tls", "--now")
 		if wiki, docs := f.crowd(1, "GET", wikiURL), f.crowd(1, "GET", "http://docs.example.com/"); wiki != "wiki" || docs != "docs" {
 			t.Fatalf("the wiki responds with %q, and the docs with %q", wiki, docs)
 		}
@@ -160,10 +141,7 @@ func TestAnotherSiteIsPublishedWithoutARolledBackEdit(t *testing.T) {
 		f.gdn(exitGood, "apply", "--direct", "--accept-disruption", "--wait")
 		f.gdn(exitGood, "rollback", "--accept-disruption", "--wait")
 
-		f.gdn(exitGood, "site", "add", "docs.example.com", "--origin", f.Origin("docs"), "--no-tls")
-		warnings, err := f.applyForSite("docs.example.com")
-		f.Must(nil, err)
-		wantText(t, warnings, "left out the saved edit of wiki.example.com")
+		f.gdn(exitGood, "site", "add", "docs.example.com", "--origin", f.Origin("docs"), "--no-tls", "--now")
 		f.answers("v.example.com", dns.TypeTXT, "1")
 		if wiki, docs := f.crowd(1, "GET", wikiURL), f.crowd(1, "GET", "http://docs.example.com/"); wiki != "wiki" || docs != "docs" {
 			t.Fatalf("the wiki responds with %q, and the docs with %q", wiki, docs)

@@ -105,29 +105,6 @@ func (w *world) checkAllPublished(z *tenant) {
 	}
 }
 
-// applyForSite moves or adds a site, and applies the zone with scope.site. That leaves out the edits that
-// were refused.
-func (w *world) applyForSite(z *tenant) bool {
-	p := w.pickPage(z)
-	e := w.newBackend(z, p)
-	as := w.editor(z)
-	if !w.run(as, w.siteCommand(z, e)...).ok {
-		return false
-	}
-	z.saved = z.saved.with(e)
-	w.allowSaved(z)
-
-	api, err := client.New(w.URL, as.token, w.HTTP)
-	w.Must(api, err)
-	scope := &client.Scope{Zones: []string{z.zone}, Site: p.host}
-	applied, err := api.Apply(w.t.Context(), client.ApplyRequest{Safe: true, Queue: true, Scope: scope})
-	w.logf("%s: apply for %s: %v", as.name, p.host, err)
-	if err != nil || applied.Change == nil {
-		return false
-	}
-	return w.checkResult(z, w.run(as, "change", "wait", applied.Change.ID))
-}
-
 // A request is an open request for a review.
 type request struct {
 	client.Review

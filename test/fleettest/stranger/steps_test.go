@@ -52,7 +52,6 @@ var (
 	publications = []step{
 		{"apply", 9, always, (*world).apply},
 		{"direct apply", 7, needsNoReview, (*world).applyDirectly},
-		{"apply for a site", 3, needsNoReview, (*world).applyForSite},
 		{"request", 1, always, (*world).requestReview},
 		{"publish request", 5, always, (*world).publishRequest},
 		{"reject", 1, always, (*world).reject},
