@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -71,22 +70,16 @@ func TestIntegrationNginx(t *testing.T) {
 		}
 		return c
 	}
-	const (
-		compress  = "gzip on; gzip_types application/json; gzip_min_length 1;"
-		oldServer = "proxy_hide_header X-Guardyn-Revision;"
-	)
 	for name, directives := range map[string]string{
-		"weak":       compress,
-		"removed":    "proxy_hide_header ETag;",
-		"old_weak":   oldServer + compress,
-		"old_suffix": oldServer + `proxy_hide_header ETag; add_header ETag '"REVISION-gzip"';`,
+		"weak":    "gzip on; gzip_types application/json; gzip_min_length 1;",
+		"removed": "proxy_hide_header ETag;",
 	} {
 		t.Run("ETag "+name, func(t *testing.T) {
 			_, want, err := p.client("operator").PutList(t.Context(), "example.com", name, zone.List{Kind: "ip"}, client.WriteOptions{})
 			if err != nil {
 				t.Fatal(err)
 			}
-			c := through(t, strings.ReplaceAll(directives, "REVISION", strconv.FormatInt(want, 10)))
+			c := through(t, directives)
 			if _, got, err := c.List(t.Context(), "example.com", name); err != nil || got != want {
 				t.Errorf("revision = %d, %v; want %d", got, err, want)
 			}

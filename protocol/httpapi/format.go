@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -35,12 +34,7 @@ func ParseETag(s string) (int64, bool) {
 const HeaderRevision = "X-Guardyn-Revision"
 
 func responseRevision(h http.Header) int64 {
-	// Older control planes send only the ETag. Proxies turn "7" into W/"7" or "7-gzip".
-	tag := strings.TrimPrefix(cmp.Or(h.Get(HeaderRevision), h.Get("ETag")), "W/")
-	if start, _, found := strings.Cut(tag, "-"); found {
-		tag = start + `"`
-	}
-	revision, _ := ParseETag(tag)
+	revision, _ := ParseETag(h.Get(HeaderRevision))
 	return revision
 }
 
