@@ -5,7 +5,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/controlplane/fleet"
-	"github.com/guardyn-edge/guardyn/protocol/origingrant"
 )
 
 func (h *Handler) originGrantRoutes() []*route {
@@ -13,17 +12,16 @@ func (h *Handler) originGrantRoutes() []*route {
 	respond := func(st fleet.GrantStatus, err error) (client.OriginGrants, error) {
 		out := client.OriginGrants{OldNodes: st.OldNodes}
 		for _, g := range st.Grants {
-			terms := origingrant.TermsOf(g)
 			grant := client.OriginGrant{
 				Range: g.Subject(), Workspace: g.WorkspaceName, WorkspaceID: g.Workspace, GrantedAt: g.At.UTC(),
-				Allowed: g.Directory != "" || grants.Allows(g.Range), Zone: terms.ZoneName,
+				Allowed: g.Directory != "" || grants.Allows(g.Range), Zone: g.Terms.ZoneName,
 			}
-			inherited := terms.Zone != ""
+			inherited := g.Terms.Zone != ""
 			switch {
-			case inherited && terms.Revoked: // it closes nothing to other zones
+			case inherited && g.Terms.Revoked: // it closes nothing to other zones
 			case inherited:
 				out.Inherited = append(out.Inherited, grant)
-			case terms.Revoked:
+			case g.Terms.Revoked:
 				out.Closed = append(out.Closed, g.Directory)
 			default:
 				out.Grants = append(out.Grants, grant)

@@ -100,7 +100,7 @@ func (s *Grants) Directories(ctx context.Context, p model.Principal) (granted []
 	}
 	all, err := s.store.Grants(ctx)
 	for _, g := range all {
-		if g.Directory != "" && g.Workspace == p.Workspace && !origingrant.TermsOf(g).Revoked {
+		if g.Directory != "" && g.Workspace == p.Workspace && !g.Terms.Revoked {
 			granted = append(granted, g.Directory)
 		}
 	}

@@ -39,7 +39,8 @@ func (q querier) originGrants(ctx context.Context) (all []origingrant.Grant, err
 		}
 		g, err := grantOf(prefix)
 		g.Workspace, g.WorkspaceName, g.At = workspace, name, at
-		all = append(all, origingrant.WithTerms(g, terms))
+		g.Terms = terms
+		all = append(all, g)
 		return err
 	}, `SELECT g.prefix, `+holder+`, w.name, g.granted_at, g.zone_id, coalesce(z.name, d.name), g.revoked FROM edge.origin_grant g
 		LEFT JOIN edge.zone z ON z.id = g.zone_id LEFT JOIN edge.deleted_zone d ON d.id = g.zone_id
@@ -162,7 +163,7 @@ func grantsNotIn(others, grants []origingrant.Grant) []origingrant.Grant {
 
 // grantKey returns the prefix, workspace_id and zone_id of a grant's row.
 func grantKey(g origingrant.Grant) []any {
-	if id := origingrant.TermsOf(g).Zone; id != "" {
+	if id := g.Terms.Zone; id != "" {
 		return []any{g.Directory, "", string(id)}
 	}
 	return []any{g.Subject(), g.Workspace, ""}
@@ -173,11 +174,10 @@ func (q querier) insertGrants(ctx context.Context, grants []origingrant.Grant) e
 	var rows [][]any
 	var records []seal.ManagedRecord
 	for _, g := range grants {
-		terms := origingrant.TermsOf(g)
-		rows = append(rows, append(grantKey(g), timeArg(g.At), terms.Revoked))
-		if terms.Zone != "" {
+		rows = append(rows, append(grantKey(g), timeArg(g.At), g.Terms.Revoked))
+		if g.Terms.Zone != "" {
 			name, value := origingrant.EncodeInherited(g)
-			records = append(records, seal.ManagedRecord{Kind: managed.KindInheritedGrant, Zone: terms.Zone, Name: name, Value: value})
+			records = append(records, seal.ManagedRecord{Kind: managed.KindInheritedGrant, Zone: g.Terms.Zone, Name: name, Value: value})
 		}
 	}
 	err := q.insertAll(ctx, `edge.origin_grant (prefix, workspace_id, zone_id, granted_at, revoked)`, rows)

@@ -177,7 +177,7 @@ func (db *DB) grantsLeftBehind(ctx context.Context, c ownership.Claim, to string
 		return nil, err
 	}
 	moving := slices.DeleteFunc(all, func(g origingrant.Grant) bool { // deleted zones of the name move too
-		return g.Workspace != c.Workspace || origingrant.TermsOf(g).ZoneName != c.Name.String()
+		return g.Workspace != c.Workspace || g.Terms.ZoneName != c.Name.String()
 	})
 	if len(moving) == 0 {
 		return nil, nil
@@ -191,7 +191,7 @@ func (db *DB) grantsLeftBehind(ctx context.Context, c ownership.Claim, to string
 		return nil, err
 	}
 	for _, g := range moving {
-		use := origingrant.Use{Zone: origingrant.TermsOf(g).Zone, Directory: g.Directory}
+		use := origingrant.Use{Zone: g.Terms.Zone, Directory: g.Directory}
 		owners[use.Zone] = to
 		if takenOver(use, live.uses, owners) {
 			left = append(left, g)
@@ -203,9 +203,8 @@ func (db *DB) grantsLeftBehind(ctx context.Context, c ownership.Claim, to string
 func (q querier) revokeInherited(ctx context.Context, grants []origingrant.Grant) error {
 	var revoked []origingrant.Grant
 	for _, g := range grants {
-		terms := origingrant.TermsOf(g)
-		terms.Revoked = true
-		revoked = append(revoked, origingrant.WithTerms(g, terms))
+		g.Terms.Revoked = true
+		revoked = append(revoked, g)
 	}
 	return q.replaceGrants(ctx, grants, revoked)
 }
@@ -228,8 +227,8 @@ func (q querier) requireGrants(ctx context.Context, in *inheritance) error {
 		if known || rule.Reserved.Holders(use.Directory) != nil {
 			continue
 		}
-		g := origingrant.Grant{Directory: use.Directory, At: now}
-		added = append(added, origingrant.WithTerms(g, origingrant.Terms{Zone: use.Zone}))
+		g := origingrant.Grant{Directory: use.Directory, At: now, Terms: origingrant.Terms{Zone: use.Zone}}
+		added = append(added, g)
 	}
 	if err := q.insertGrants(ctx, added); err != nil {
 		return err

@@ -41,7 +41,7 @@ func NewDirectories(grants []Grant) Directories {
 			continue
 		}
 		holder := g.Workspace
-		if g.terms.Revoked {
+		if g.Terms.Revoked {
 			holder = nobody
 		}
 		d[g.Directory] = append(d[g.Directory], holder)
@@ -97,7 +97,7 @@ func NewDirectoryRule(grants []Grant, needsGrant bool) DirectoryRule {
 	r := DirectoryRule{Reserved: NewDirectories(grants), Inherited: map[Use]bool{}, NeedsGrant: needsGrant}
 	for _, g := range grants {
 		if g.inherited() {
-			r.Inherited[Use{g.terms.Zone, g.Directory}] = !g.terms.Revoked
+			r.Inherited[Use{g.Terms.Zone, g.Directory}] = !g.Terms.Revoked
 		}
 	}
 	return r

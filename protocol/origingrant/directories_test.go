@@ -112,7 +112,7 @@ func TestClosedDirectories(t *testing.T) {
 func TestInheritedGrantsCountTowardsNoLimit(t *testing.T) {
 	var grants []Grant
 	for i := range 10 * MaxGrants {
-		grants = append(grants, WithTerms(Grant{Directory: fmt.Sprint("/srv/", i)}, Terms{Zone: "a"}))
+		grants = append(grants, Grant{Directory: fmt.Sprint("/srv/", i), Terms: Terms{Zone: "a"}})
 	}
 	if value, err := EncodeAll(grants); err != nil || len(value) > 0 {
 		t.Errorf("got %d keys and %v", len(value), err)

@@ -24,7 +24,7 @@ func Add(grants []Grant, g Grant) []Grant {
 		}
 	}
 	return slices.DeleteFunc(next, func(old Grant) bool {
-		reopened := old.terms.Revoked && narrower.Holders(old.Directory) == nil
+		reopened := old.Terms.Revoked && narrower.Holders(old.Directory) == nil
 		return filename.Within(old.Directory, g.Directory) && (reopened || old.inherited())
 	})
 }
@@ -46,7 +46,7 @@ func Revoke(grants []Grant, subject, workspace string) (next []Grant, found bool
 		}
 		found = true
 		if closes || g.inherited() {
-			g.terms.Revoked = true
+			g.Terms.Revoked = true
 			next = append(next, g)
 		}
 	}
@@ -54,5 +54,5 @@ func Revoke(grants []Grant, subject, workspace string) (next []Grant, found bool
 }
 
 func (g Grant) gives(subject, workspace string) bool {
-	return g.Workspace == workspace && g.Subject() == subject && !g.terms.Revoked
+	return g.Workspace == workspace && g.Subject() == subject && !g.Terms.Revoked
 }

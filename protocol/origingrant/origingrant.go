@@ -30,7 +30,7 @@ type Grant struct {
 	WorkspaceName string
 	At            time.Time
 
-	terms Terms
+	Terms Terms
 }
 
 // Terms qualify the grant of a directory.
@@ -43,16 +43,7 @@ type Terms struct {
 	Revoked bool
 }
 
-// TermsOf returns the terms of g.
-func TermsOf(g Grant) Terms { return g.terms }
-
-// WithTerms returns g with other terms.
-func WithTerms(g Grant, t Terms) Grant {
-	g.terms = t
-	return g
-}
-
-func (g Grant) inherited() bool { return g.terms.Zone != "" }
+func (g Grant) inherited() bool { return g.Terms.Zone != "" }
 
 // ParseRange parses a private range in CIDR notation, or a single address.
 func ParseRange(text string) (netip.Prefix, error) {

@@ -32,7 +32,7 @@ func EncodeAll(grants []Grant) (map[string]string, error) {
 	if size > maxDirectoryBytes {
 		return nil, ErrPathsTooLong
 	}
-	if slices.ContainsFunc(grants, func(g Grant) bool { return g.terms.Revoked }) {
+	if slices.ContainsFunc(grants, func(g Grant) bool { return g.Terms.Revoked }) {
 		value[fieldRevocations] = "true"
 	}
 	return value, nil
@@ -58,7 +58,7 @@ func Load(g *Gate, value map[string]string) {
 // so that no number of existing sites can exceed a record's size.
 func EncodeInherited(g Grant) (name string, value map[string]string) {
 	sum := sha256.Sum256([]byte(g.Directory)) // a path can be longer than a name
-	return hex.EncodeToString(sum[:]), map[string]string{fieldDirectory: g.Directory, fieldRevoked: strconv.FormatBool(g.terms.Revoked)}
+	return hex.EncodeToString(sum[:]), map[string]string{fieldDirectory: g.Directory, fieldRevoked: strconv.FormatBool(g.Terms.Revoked)}
 }
 
 // LoadInherited adds a result of EncodeInherited to g.

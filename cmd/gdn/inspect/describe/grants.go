@@ -64,7 +64,7 @@ func GrantNotes(r client.NewOriginGrant, existing *client.OriginGrants) (notes [
 		}
 	}
 	for _, closed := range existing.Closed {
-		grants = append(grants, origingrant.WithTerms(origingrant.Grant{Directory: closed}, origingrant.Terms{Revoked: true}))
+		grants = append(grants, origingrant.Grant{Directory: closed, Terms: origingrant.Terms{Revoked: true}})
 	}
 	for _, workspace := range r.Workspaces {
 		grants = origingrant.Add(grants, origingrant.Grant{Directory: dir, Workspace: workspace})
