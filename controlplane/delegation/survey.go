@@ -245,12 +245,12 @@ func (s *survey) classify(a *answer, newest uint32) {
 	older := zonedns.SerialAfter(s.want.Serial, a.Serial)
 	current := !older && !zonedns.SerialAfter(a.Serial, newest)
 	notified := slices.Contains(s.want.Notified, netip.AddrPortFrom(a.Address, 53))
-	// Nodes of earlier releases cannot identify themselves.
-	earlierNode := slices.Contains(s.fleet.Addresses, a.Address) && current
+	// A node cannot identify itself if the query of isNode is lost or filtered.
+	presumedNode := slices.Contains(s.fleet.Addresses, a.Address) && current
 	lateSecondary := older && (s.wasOwn(a.Server) || notified)
 	secondary := s.want.Transferred && (current || lateSecondary)
 	switch {
-	case !a.proved && !earlierNode && !secondary:
+	case !a.proved && !presumedNode && !secondary:
 		a.fail(zonedns.Foreign, "serves another copy of the zone")
 	case older:
 		a.fail(zonedns.Behind, fmt.Sprintf("still serves serial %d instead of %d", a.Serial, s.want.Serial))

@@ -48,7 +48,7 @@ func (s *Nodes) Active(ctx context.Context) (Active, error) {
 }
 
 // isUndescribed reports whether a node has yet to poll or acknowledge. Its first heartbeat can be stored
-// before either, and must not make it look like an early release, which polls without listing features.
+// before either, and must not make it look like a custom node, which polls without listing features.
 func isUndescribed(n model.Node) bool { return n.Acked == nil && len(n.TrustedKeys) == 0 }
 
 // maxNamedNodes limits the nodes that one message names.

@@ -110,8 +110,8 @@ func (e *Evidence) restartedNormally(ctx context.Context, o *observed, seat barr
 	return e.flags.Has(ctx, o.rollout.ID, stoppedOn(seat.Member))
 }
 
-// overdueMembers returns the members that have sent no evidence for too long. Older nodes send no
-// reports, so only the confirm deadline limits the wait for them.
+// overdueMembers returns the members that have sent no evidence for too long. A custom node may send no
+// reports, so only the confirm deadline limits the wait for it.
 func (o *observed) overdueMembers(now time.Time) (silent []barrier.MemberID) {
 	lifetime := reportLifetime(o.rollout, false)
 	for i, seat := range o.seats {

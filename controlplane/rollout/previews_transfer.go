@@ -11,8 +11,8 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// A preview is stored as a delta against the live version. The control plane expands it for a node of
-// an earlier release, and for one that serves other content of the zones.
+// A preview is stored as a delta against the live version. The control plane expands it for a node that
+// does not request the delta, or that serves other content of the zones.
 
 // sign returns the stored form of a preview, and the size of its full form.
 func (s *Previews) sign(id string, change Sides) (stored string, size int, err error) {
