@@ -39,6 +39,7 @@ type entryReader struct {
 	err     error         // why reading ended early
 	buf     []byte        // the current line
 	line    int
+	hasNUL  bool
 	report  func(line, column int, format string, args ...any)
 	comment func(line int, text string) // called for every comment
 }
@@ -179,7 +180,10 @@ func (r *entryReader) split(e *entry, line string, open []word) []word {
 			add(word{text: line[i+1 : i+1+n], quoted: true, column: i + 2}, i, i+n+2)
 			i += n + 1
 		case c == 0:
-			r.report(r.line, i+1, `%v, or escape it as \000`, textfile.ErrNUL)
+			if !r.hasNUL { // in another encoding, every line has one
+				r.report(r.line, i+1, `%v, or escape it as \000`, textfile.ErrNUL)
+			}
+			r.hasNUL = true
 			e.bad = true
 			return open
 		case i == 0 && strings.HasPrefix(line, textfile.Mark):

@@ -75,7 +75,8 @@ func (h *Handler) servePoll(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		a, err = h.poll(w, r, p, q)
 	}
-	if dns := h.plane.Authority(); err == nil && dns != nil && dns.Keeper.AnySigned() && a.Artefact != nil && r.Header.Get(nodeproto.HeaderSignsZones) == "" {
+	getsSignedZones := err == nil && a.Artefact != nil && h.plane.Authority().Keeper.AnySigned()
+	if getsSignedZones && r.Header.Get(nodeproto.HeaderSignsZones) == "" {
 		err = model.Malformed("", "node "+p.NodeName, "node_too_old", "zones are signed with DNSSEC, which this node does not support; upgrade gdn on it")
 	}
 	if err != nil {

@@ -80,7 +80,7 @@ var never = map[string][]string{
 		"github.com/danielgtaylor/huma/v2",
 	},
 	"zone":         {"database/sql"},
-	"snapshot":     {"database/sql", "net/http"}, // this covers package zone too
+	"snapshot":     {"database/sql"},
 	"controlplane": {"database/sql"},
 	"node":         {"database/sql"},
 	"edge":         {"database/sql"},
@@ -261,6 +261,19 @@ func isTestSupport(rel string) bool {
 func TestImportsPointOneWay(t *testing.T) {
 	for _, v := range violations(list(t)) {
 		t.Error(v)
+	}
+}
+
+// Package snapshot reaches net/http only through zone/lint, which names HTTP's constants and uses the
+// list of public suffixes.
+func TestConfigurationNeedsNoHTTP(t *testing.T) {
+	for _, p := range list(t) {
+		rel, _ := own(p.ImportPath)
+		inZone := rel == "zone" && slices.Contains(p.Deps, "net/http")
+		inSnapshot := within(rel, "snapshot") && slices.Contains(p.Imports, "net/http")
+		if inZone || inSnapshot {
+			t.Errorf("%s must not use net/http", rel)
+		}
 	}
 }
 

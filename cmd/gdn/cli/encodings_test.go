@@ -117,3 +117,12 @@ func TestMarkInsideAFileIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestZoneFileInAnotherEncodingIsOneProblem(t *testing.T) {
+	for name, data := range testtext.Unsupported(strings.Repeat("www A 192.0.2.1\n", 50)) {
+		_, err := readZoneLines(data)
+		if problems, _ := errors.AsType[zone.LineErrors](err); len(problems) != 1 {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}

@@ -81,8 +81,8 @@ func siteVerdict(r *siteverify.Report) error {
 			"correct the site with gdn site set, and publish it; for an intended difference, use --ignore or --skip")
 	case len(r.Differences) > 0:
 		return cmdutil.Hint(fmt.Errorf("some requests for %s could not be compared", r.Host), "check both servers and the origins, or try a lower --rate or a longer --timeout")
-	case 2*r.Unreadable > r.Lines && r.FirstHasNUL:
-		return fmt.Errorf("%s: %w", r.FirstUnreadable, textfile.ErrNUL)
+	case 2*r.Unreadable > r.Lines && r.FirstNUL != "":
+		return fmt.Errorf("%s: %w", r.FirstNUL, textfile.ErrNUL)
 	case 2*r.Unreadable > r.Lines:
 		return cmdutil.Hint(fmt.Errorf("most of the log could not be read, from %s on", r.FirstUnreadable), formats)
 	case r.Requests == 0:

@@ -2,6 +2,7 @@ package zonecmd
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -23,6 +24,8 @@ func (a *Commands) readList(path string, l *zone.List) error {
 	case len(items) > 0:
 		*l = zone.List{Kind: zone.ListIP, Items: items}
 		return cmdutil.YAMLError(name, problems)
+	case len(problems) > 0 && strings.Contains(text, "\x00"): // YAML would not help
+		return cmdutil.YAMLError(name, problems[:1])
 	case len(problems) > 0:
 		return cmdutil.Hint(cmdutil.YAMLError(name, problems[:1]), "for host names or strings, write YAML with the fields kind and items")
 	}

@@ -33,7 +33,8 @@ type Report struct {
 	// Unreadable counts the lines in no known format. FirstUnreadable is the first, as FILE:LINE.
 	Unreadable      int    `json:"unreadable"`
 	FirstUnreadable string `json:"first_unreadable,omitempty"`
-	FirstHasNUL     bool   `json:"-"`
+	// FirstNUL is the first of them that may be in an unsupported encoding.
+	FirstNUL string `json:"-"`
 	// These count the lines whose request was not sent.
 	Repeated     int `json:"repeated"`
 	OtherMethods int `json:"other_methods"` // also lines without a request

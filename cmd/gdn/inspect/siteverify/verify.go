@@ -148,7 +148,9 @@ func (v *verification) admit(r *Report, file string, e *accesslog.Entry) bool {
 		r.Unreadable++
 		if r.Unreadable == 1 {
 			r.FirstUnreadable = fmt.Sprintf("%s:%d", file, e.Line)
-			r.FirstHasNUL = e.HasNUL
+		}
+		if e.HasNUL && r.FirstNUL == "" {
+			r.FirstNUL = fmt.Sprintf("%s:%d", file, e.Line)
 		}
 	case e.Method != http.MethodGet && e.Method != http.MethodHead, !canSend(e.Target):
 		r.OtherMethods++
