@@ -28,11 +28,11 @@ func withoutRemovedFlags(line string) string {
 }
 
 // removedFields matches items of flattenAPI.
-var removedFields = regexp.MustCompile(`/v1/cluster/settings .* on_bake_harm\b|/v1/node/update .* more\b| query site\b| scope properties site\b`)
+var removedFields = regexp.MustCompile(`/v1/cluster/settings .* on_bake_harm\b|/v1/node/update .* more\b| query site\b| scope properties site\b| front_pages\b`)
 
 // removedDeclarations has names in declarations.txt.
 var removedDeclarations = []string{
-	"on_bake_harm", "on_bake_harm_invalid", "more", "edit_left_out", "site",
+	"on_bake_harm", "on_bake_harm_invalid", "more", "edit_left_out", "site", "front_pages", "reopens", "causes",
 	"history_unsupported", "rollout_unavailable", "store_unsupported", "sync_unsupported",
 }
 
