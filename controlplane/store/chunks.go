@@ -23,7 +23,10 @@ const (
 	meanIndexSize = 64 // hashes
 )
 
-var chunkSizes = chunker.Sizes{Min: 2 << 10, Gap: 2 << 10, Max: maxChunk}
+var chunking = chunker.Params{
+	Min: 2 << 10, Gap: 2 << 10, Max: maxChunk,
+	Gear: chunker.NewGear(func(b byte) uint64 { return (uint64(b) + 1) * 0x9e3779b97f4a7c15 }),
+}
 
 // SQL expressions for the column edge.snapshot.written.
 const (
@@ -46,7 +49,7 @@ func withKind(sum [hashSize]byte, kind byte) []byte {
 
 // chunkTree returns the root of a payload's tree, and all its chunks by hash.
 func chunkTree(memo *chunker.Memo, payload []byte) (root []byte, chunks map[string][]byte) {
-	parts := memo.Split(payload, chunkSizes)
+	parts := memo.Split(payload, chunking)
 	root, chunks = []byte{}, make(map[string][]byte, len(parts))
 	var index []byte
 	for i, part := range parts {

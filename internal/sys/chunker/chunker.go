@@ -13,10 +13,23 @@ import (
 // window is the number of bytes that decide a boundary. Older ones have been shifted out of the hash.
 const window = 64
 
-// Sizes are the limits of a chunk in bytes. Min must be at least 64.
-type Sizes struct {
-	Min, Max int
+// Params decide the boundaries. With others, new data shares no chunks with what is stored.
+type Params struct {
+	Min, Max int    // the limits of a chunk in bytes; Min is at least 64
 	Gap      uint64 // the average size beyond Min
+	Gear     *Gear
+}
+
+// A Gear holds a fixed pseudorandom number for each byte value, for the rolling hash.
+type Gear [256]uint64
+
+// NewGear returns the gear that has number(b) for each byte value.
+func NewGear(number func(b byte) uint64) *Gear {
+	gear := new(Gear)
+	for i := range gear {
+		gear[i] = number(byte(i))
+	}
+	return gear
 }
 
 // A Chunk is a part of the data, with its BLAKE3 hash.
@@ -26,19 +39,18 @@ type Chunk struct {
 }
 
 // First returns the chunk that starts data.
-func (s Sizes) First(data []byte) Chunk {
-	data = data[:s.boundary(data)]
+func (p Params) First(data []byte) Chunk {
+	data = data[:p.boundary(data)]
 	return Chunk{data, blake3.Sum256(data)}
 }
 
-// boundary must not change, or new versions would share no chunks with the stored ones.
-func (s Sizes) boundary(data []byte) int {
-	end := min(len(data), s.Max)
-	limit := math.MaxUint64 / s.Gap
+func (p Params) boundary(data []byte) int {
+	end := min(len(data), p.Max)
+	limit := math.MaxUint64 / p.Gap
 	var hash uint64
-	for i := s.Min - window; i < end; i++ {
-		hash = hash<<1 + (uint64(data[i])+1)*0x9e3779b97f4a7c15
-		if hash <= limit && i >= s.Min {
+	for i := p.Min - window; i < end; i++ {
+		hash = hash<<1 + p.Gear[data[i]]
+		if hash <= limit && i >= p.Min {
 			return i + 1
 		}
 	}
@@ -66,8 +78,8 @@ func (k known) starts(data []byte) bool {
 	return k.size <= len(data) && k.fingerprint == maphash.Bytes(seed, data[:k.size])
 }
 
-// Split returns the chunks of data. Every call must have the same sizes.
-func (m *Memo) Split(data []byte, sizes Sizes) []Chunk {
+// Split returns the chunks of data. Every call must have the same Params.
+func (m *Memo) Split(data []byte, p Params) []Chunk {
 	var earlier map[start]known
 	if last := m.last.Load(); last != nil {
 		earlier = *last
@@ -79,7 +91,7 @@ func (m *Memo) Split(data []byte, sizes Sizes) []Chunk {
 		copy(key[:], data)
 		k, found := earlier[key]
 		if !found || !k.starts(data) {
-			c := sizes.First(data)
+			c := p.First(data)
 			k = known{len(c.Data), maphash.Bytes(seed, c.Data), c.Sum}
 		}
 		chunks = append(chunks, Chunk{data[:k.size], k.sum})
