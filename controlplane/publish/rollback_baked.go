@@ -46,14 +46,11 @@ func (s *Rollbacks) skipUnbaked(ctx context.Context, t *target) *target {
 	return baked
 }
 
-// bakeWasChosen reports whether the cluster's settings or a rollout's flags asked for its bake. The
-// safe path adds bakes routinely, and they must not make a rollback undo more than its user expects.
-func (s *Rollbacks) bakeWasChosen(ctx context.Context, id barrier.RolloutID) bool {
-	if o, err := s.store.Observation(ctx, string(id)); err != nil || o.Terms.Replay {
-		return true
-	}
-	settings, err := s.settings.Cluster(ctx)
-	return err != nil || settings.Policy.BakeTime() > 0
+// bakeHoldsTarget reports whether a rollout is a coordinated apply, whose bake moves the target. Safe
+// changes bake routinely, so going back beyond them would undo colleagues' work.
+func (s *Rollbacks) bakeHoldsTarget(ctx context.Context, id barrier.RolloutID) bool {
+	o, err := s.store.Observation(ctx, string(id))
+	return err != nil || o.Terms.Replay
 }
 
 // oldestUnbaked returns the oldest of row and its ancestors whose bake period has not ended, or the
@@ -76,7 +73,7 @@ func (s *Rollbacks) oldestUnbaked(ctx context.Context, row model.SnapshotRow) (o
 	settings, err := s.store.RolloutRows(ctx, slices.Collect(maps.Keys(confirmed)))
 	var baking []uint64
 	for _, r := range settings {
-		if ro, bake := confirmed[r.ID], r.Trial.BakeTime(); bake > 0 && clock.Now.Sub(ro.DecidedAt) < bake && s.bakeWasChosen(ctx, ro.ID) {
+		if ro, bake := confirmed[r.ID], r.Trial.BakeTime(); bake > 0 && clock.Now.Sub(ro.DecidedAt) < bake && s.bakeHoldsTarget(ctx, ro.ID) {
 			baking = append(baking, ro.Version)
 		}
 	}

@@ -260,8 +260,15 @@ func TestSafeChangesGetTheirOwnMethod(t *testing.T) {
 }
 
 func TestRollbackAfterSafeTrialsUndoesOneVersion(t *testing.T) {
+	for _, setting := range []string{"bake=0", "bake=30m"} {
+		t.Run(setting, func(t *testing.T) { rollBackAfterSafeTrials(t, setting) })
+	}
+}
+
+func rollBackAfterSafeTrials(t *testing.T, setting string) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 1)
+		f.succeeds("cluster set " + setting)
 		f.reports(map[string]any{"cohort": true, "stale": false})
 		for _, text := range []string{"2", "3"} {
 			f.edit(text, f.Origin("page"))
