@@ -76,8 +76,8 @@ func (s Secrets) Credentials(session document.Session) (Credentials, error) {
 	if err != nil {
 		return c, fmt.Errorf("credentials: %w", err)
 	}
-	if bytes.IndexByte(data, 0) >= 0 {
-		return c, fmt.Errorf("credentials: %s: %w", path, textfile.ErrNUL)
+	if err := textfile.Check(data); err != nil {
+		return c, fmt.Errorf("credentials: %s: %w", path, err)
 	}
 	data = newline.ToLF(data)
 	if hasJWT, seed := bytes.Contains(data, natsMark), nkeySeed.FindSubmatch(data); hasJWT || seed != nil {

@@ -232,3 +232,13 @@ func TestShellCompletion(t *testing.T) {
 		}
 	})
 }
+
+func TestExportSparesAFileThatItCannotRead(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		r := repository{fleet: startFleet(t, 0), dir: t.TempDir()}
+		r.write(rig.Zone, "")
+		r.sync(exitGood)
+		r.write(rig.Zone, "\uFEFF---\nzone: second.example\n")
+		wantText(t, r.refusal("export -o", r.dir, rig.Zone), "byte order mark", "nothing was written")
+	})
+}

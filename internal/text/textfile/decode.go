@@ -21,6 +21,17 @@ var (
 	ErrMark = errors.New("found a byte order mark inside the file; remove it")
 )
 
+// Check returns ErrNUL or ErrMark for decoded text that has one, for readers without a parser that would.
+func Check(text []byte) error {
+	if bytes.IndexByte(text, 0) >= 0 {
+		return ErrNUL
+	}
+	if bytes.Contains(text, []byte("\n"+Mark)) || bytes.Contains(text, []byte("\r"+Mark)) {
+		return ErrMark
+	}
+	return nil
+}
+
 // NewReader removes a leading byte order mark from r, and converts UTF-16 that has one. Any other
 // bytes pass through, because a zone file or a log may contain any octet.
 func NewReader(r io.Reader) io.Reader {

@@ -1,7 +1,6 @@
 package cmdutil
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -31,11 +30,11 @@ func (a *Invocation) ReadText(path string, limit int64) (text []byte, name strin
 }
 
 // ReadLines is ReadText for a file that has little or no grammar, such as a token or a password. Its
-// lines end in LF. A NUL is refused, because it would become a part of the value.
+// lines end in LF. A NUL or a mark is refused, because it would become a part of the value.
 func (a *Invocation) ReadLines(path string, limit int64) (text []byte, name string, err error) {
 	text, name, err = a.ReadText(path, limit)
-	if bytes.IndexByte(text, 0) >= 0 {
-		return nil, name, fmt.Errorf("%s: %w", name, textfile.ErrNUL)
+	if err := textfile.Check(text); err != nil {
+		return nil, name, fmt.Errorf("%s: %w", name, err)
 	}
 	return newline.ToLF(text), name, err
 }

@@ -136,9 +136,13 @@ func checkSharedFiles(dir string, files map[string][]byte) (refusal error) {
 		return err
 	}
 	defer root.Close()
-	// Unreadable files are skipped here, because gdn sync reports them.
+	// Other unreadable files are skipped here, because gdn sync reports them.
 	_ = publishcmd.ZoneFiles(root, ".", true, func(name string) error {
 		data, _ := publishcmd.ReadInRoot(root, name, publishcmd.MaxZoneYAML, textfile.Read)
+		if err := textfile.Check(data); err != nil && files[name] != nil { // it may hold several zones, or say what to ignore
+			refusal = fmt.Errorf("%s: %w; nothing was written", filepath.Join(dir, name), err)
+			return refusal
+		}
 		documents := slices.Collect(strictyaml.Split(data))
 		isExported := func(s strictyaml.Source) bool { return files[zoneFileName(gitops.NameIn(s).String())] != nil }
 		if len(documents) > 1 && (files[name] != nil || slices.ContainsFunc(documents, isExported)) {

@@ -87,8 +87,8 @@ func readIdentityFile(path string) (string, error) {
 		}
 		return "", fmt.Errorf("the value is neither an identity (AGE-SECRET-KEY-1…) nor a readable file: %w", err)
 	}
-	if bytes.IndexByte(text, 0) >= 0 {
-		return "", textfile.ErrNUL
+	if err := textfile.Check(text); err != nil {
+		return "", err
 	}
 	return string(newline.ToLF(text)), nil
 }
