@@ -125,6 +125,9 @@ func schemaName(t reflect.Type, hint string) string {
 	}
 	name := cmp.Or(huma.DefaultSchemaNamer(t, hint), "Empty")
 	// Types that moved to another package keep their names, which generated clients use.
+	if name == "NodeTerms" || name == "CheckTurn" {
+		return name
+	}
 	switch p := stdpath.Base(t.PkgPath()); p {
 	case "api", "client", "evidence", "verdict", ".":
 		return name

@@ -178,8 +178,8 @@ func TestNodeNeverServesASignedZoneUnsigned(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := newSigningFleet(t, 1)
 		n, tag := f.Nodes[0], f.sign(rig.Zone).Keys[0].Tag
-		if state, err := os.ReadFile(filepath.Join(n.StateDir(), "state.json")); err != nil || !strings.Contains(string(state), `"format":3`) {
-			t.Errorf("an earlier release could open the state: %s, %v", state, err)
+		if state, err := os.ReadFile(filepath.Join(n.StateDir(), "state.json")); err != nil || !strings.Contains(string(state), `"format":4`) {
+			t.Errorf("a release without DNSSEC could open the state: %s, %v", state, err)
 		}
 		poll, _ := http.NewRequest(http.MethodGet, f.URL+"/v1/node/config?have=0", nil)
 		poll.Header.Set("Authorization", "Bearer "+n.Token)

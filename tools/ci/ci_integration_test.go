@@ -73,11 +73,11 @@ func TestIntegrationStepsCompareWithTheirLastPass(t *testing.T) {
 	passAll(t, newHistory(nil))
 	wantSteps(t, "core")
 
-	commit(t, "store/a b.go", "1")
+	commit(t, "controlplane/store/a b.go", "1")
 	commit(t, "README.md", "1")
 	wantSteps(t, "core postgres manual")
 	passAll(t, newHistory(nil))
-	git(t, "mv store zone")
+	git(t, "mv controlplane zone")
 	write(t, "bridge/new.go", "1")
 	wantSteps(t, "core postgres bridge")
 

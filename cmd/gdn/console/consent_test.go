@@ -336,7 +336,7 @@ func TestUndoToADeadOriginNeedsConsent(t *testing.T) {
 			result := must(s.API.ChangeZone(t.Context(), rig.Zone, client.ChangeSet{
 				AcceptDisruption: true, Operations: []client.Operation{{Op: "set", Kind: "pool", Name: "default", Value: []byte(pool)}},
 			}))
-			s.AwaitGeneration(result.Change.Generation)
+			s.AwaitGeneration(result.Change.Generation, s.Nodes...)
 			return result.Change
 		}
 		move(rig.Refused)
