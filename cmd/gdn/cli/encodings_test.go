@@ -54,7 +54,7 @@ func readYAML(data []byte) (any, error) {
 
 func readList(data []byte) (any, error) {
 	items, problems := zoneimport.ParseList(string(textfile.Decode(data)))
-	return items, cmdutil.YAMLError("file", problems)
+	return items, cmdutil.YAMLError("file", problems[:min(len(problems), 1)])
 }
 
 func readPasswords(data []byte) (any, error) {
