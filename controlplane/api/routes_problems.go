@@ -36,7 +36,7 @@ func (h *Handler) problemRoutes() []*route {
 			pattern: nodeproto.CheckTurnPath, access: forNodes, summary: "Find out whether this node runs the scheduled checks in this minute",
 		}, func(c *call) (*nodeproto.CheckTurn, error) {
 			granted, err := h.plane.Fleet().Problems.TakeCheckTurn(c.principal)
-			return &nodeproto.CheckTurn{granted}, err
+			return &nodeproto.CheckTurn{Granted: granted}, err
 		}),
 	}
 }

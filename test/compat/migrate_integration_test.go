@@ -12,15 +12,10 @@ import (
 	"github.com/guardyn-edge/guardyn/test/support/testpg"
 )
 
-func (r release) hasCurrentSchema(t *testing.T) bool {
-	migrations := func(root string) int {
-		files, err := os.ReadDir(filepath.Join(root, "controlplane/store/migrations/sqlite"))
-		check(t, err)
-		return len(files)
-	}
-	source, err := r.source()
+func schemaIsUnchanged(t *testing.T) bool {
+	files, err := os.ReadDir(filepath.Join(moduleRoot, "controlplane/store/migrations/sqlite"))
 	check(t, err)
-	return migrations(source) == migrations(moduleRoot)
+	return len(files) == lastSchema
 }
 
 func TestIntegrationMigrationWaitsForOlderPlanes(t *testing.T) {
@@ -35,7 +30,7 @@ func TestIntegrationMigrationWaitsForOlderPlanes(t *testing.T) {
 			g.run("apply")
 			next := g.using(current(t)).with("GUARDYN_DATABASE_URL=" + database)
 			_, err := next.try("migrate")
-			if lastRelease.hasCurrentSchema(t) {
+			if schemaIsUnchanged(t) {
 				check(t, err) // there is nothing to migrate
 			} else if !strings.Contains(fmt.Sprint(err), "an older control plane is running") {
 				t.Fatalf("migrating beside the release: %v", err)

@@ -21,6 +21,7 @@ const (
 	ninthRelease   release = "8642380f02c02f844963b0b2ffceb57d3b8d8bb8"
 
 	lastRelease = ninthRelease
+	lastSchema  = 48 // of its database
 )
 
 var releases = []release{

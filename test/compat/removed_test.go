@@ -37,4 +37,5 @@ var removedDeclarations = []string{
 }
 
 // removedNames matches names of the Go API.
-var removedNames = regexp.MustCompile(`^(api/client\.ClusterSettings(Edit)?\.OnBakeHarm|api/client\.Scope\.Site|node\.(\(\*)?Agent\)?\.ForbidDowngrade):`)
+var removedNames = regexp.MustCompile(`^(api/client\.ClusterSettings(Edit)?\.OnBakeHarm|api/client\.Scope\.Site|` +
+	`.*/evidence\.NodeEvidence\.FrontPages|seal\.Opener\.Sealer|node\.(\(\*)?Agent\)?\.ForbidDowngrade):`)

@@ -101,7 +101,7 @@ func TestIntegrationRollingUpgradeFailsNoRequest(t *testing.T) {
 			}))
 			defer origin.Close()
 			released := lastRelease.binary(t)
-			g := newGDN(t, released).with(allowOrigins).at(freeAddr(t))
+			g := newGDN(t, released).with(allowOrigins, "GUARDYN_RATE_LIMIT_EXEMPT=127.0.0.0/8").at(freeAddr(t))
 			f := &rollingFleet{database: testpg.URL(t)}
 			f.gdn = g.with(g.bootstrap(f.database)...)
 			f.stopControl = f.serve(f.database)

@@ -188,11 +188,11 @@ func TestIntegrationReviewOutlastsAnUpgrade(t *testing.T) {
 	check(t, err)
 
 	f.run("record add example.com unseen TXT no")
-	if _, err := f.try(apply); err == nil || !strings.Contains(err.Error(), "not the expected one") {
-		t.Fatalf("with an edit that nobody has reviewed, got %v", err)
-	}
-	f.run("record rm example.com unseen TXT")
 	f.run(apply)
 	f.nodes[0].expectDNS(t, "reviewed.example.com", dns.TypeTXT, `"yes"`)
+	reply, err := dns.Exchange(new(dns.Msg).SetQuestion("unseen.example.com.", dns.TypeTXT), f.addr)
+	if err != nil || reply.Rcode != dns.RcodeNameError {
+		t.Errorf("the edit that nobody has reviewed: %v, %v", reply, err)
+	}
 	check(t, f.servesLeases(2))
 }

@@ -15,8 +15,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/console/form"
-	"github.com/guardyn-edge/guardyn/zone/site"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/site"
 )
 
 func dnsPage(r *request, z *client.Zone, records *client.Page[client.Record], f *form.Form) templ.Component {

@@ -15,8 +15,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/console/form"
-	"github.com/guardyn-edge/guardyn/zone/ruletest"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/ruletest"
 )
 
 func rulesPage(r *request, sets map[zone.Phase]client.Object[client.Ruleset], matches map[string]uint64, lists []client.Object[client.ListSummary]) templ.Component {

@@ -19,9 +19,9 @@ import (
 // Who is waited for, and what is told of the others.
 func TestWaitForNodes(t *testing.T) {
 	node := func(name string, generation uint64, cohort, seen bool) client.Node {
-		n := client.Node{ID: "id-" + name, Name: name, Generation: generation, Cohort: cohort}
+		n := client.Node{ID: "id-" + name, Name: name, Generation: generation, Cohort: cohort, Presence: "not_started"}
 		if seen {
-			n.LastSeen = proposedAt
+			n.LastSeen, n.Presence = proposedAt, "present"
 		}
 		return n
 	}
