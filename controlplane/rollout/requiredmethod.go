@@ -29,6 +29,9 @@ func (c ClusterSettings) unmetBy(used ClusterSettings) []string {
 	if used.Margin > c.Margin {
 		unmet = append(unmet, "margin="+zone.Percent(c.Margin).String())
 	}
+	if used.Policy.BakeTime() >= c.Policy.BakeTime() { // a longer bake is no weaker
+		used.Policy.Bake = c.Policy.Bake
+	}
 	// Each trial setting's default is its weakest value.
 	for _, k := range policy.Keys() {
 		if want := k.Get(c.Policy); k.Trial && want != k.Default && k.Get(used.Policy) != want {
