@@ -107,6 +107,8 @@ const (
 	CauseMissingTarget = "missing target"
 	// CauseUndo marks an effect of an undo that comes from comparing versions, and not from a node.
 	CauseUndo = "undo"
+	// CauseEdit marks an effect that the control plane finds in the edit itself, whatever the traffic.
+	CauseEdit = "edit"
 	// CauseNoOrigin marks an unreachable origin whose pool has no other that works. A trial would
 	// revert the change even with consent.
 	CauseNoOrigin = "no origin"
