@@ -121,7 +121,7 @@ func TestUndoOfADeletionFitsOrNamesARollback(t *testing.T) {
 		w.withMemory(t, 16)
 		ack := nodeproto.Ack{Boot: strings.Repeat("a", 32), Build: &nodeproto.Build{Memory: 8 << 20}}
 		succeeds(t, w.svc.Fleet().Delivery.Ack(ctx, w.node(t, "small"), ack))
-		got(w.svc.Undo().Undo(ctx, w.operator, undo.Request{}))(t)
+		got(w.svc.Undo().Undo(ctx, w.operator, undo.Request{Change: "v3"}))(t)
 		if w.liveRow(t).ContentHash != before.ContentHash {
 			t.Error("the zones are not back")
 		}

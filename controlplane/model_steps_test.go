@@ -202,9 +202,12 @@ func (s *simulation) undo(m choice) {
 	case 2:
 		by = s.tenants[modelZones[m.c%2]].pipeline
 	}
-	if r.Change == "" && by.Operator {
+	if r.Change == "" {
 		last, _ := s.plane.Undo().Undo(s.t.Context(), by, undo.Request{DryRun: true})
-		if last.Target.Change != nil && s.find(last.Target.ID) == nil {
+		if last.Target.Change != nil {
+			r.Change = last.Target.ID
+		}
+		if by.Operator && r.Change != "" && s.find(r.Change) == nil {
 			return // it is the version that added a zone
 		}
 	}

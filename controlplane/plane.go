@@ -294,8 +294,8 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	}
 	p.alerter = &alert.Alerter{Store: db.Alerts, Source: p.surveyor, Now: clock.DatabaseNow, Log: p.log}
 	p.undo = undo.New(undo.Config{
-		Store: store, Queue: queue, Edits: db.Edits, Clock: clock,
-		Changes: p.publish.Changes, Restorer: p.history.Restorer, Status: p.status, Warnings: regressions, Gate: p.approval.Gate,
+		Store: store, Queue: queue, Clock: clock,
+		Changes: p.publish.Changes, Restorer: p.history.Restorer, Warnings: regressions, Gate: p.approval.Gate,
 	}, p.live, p.rollout.Rollouts)
 	p.fileSync = &filesync.Publisher{Queue: queue, Clock: clock, Syncer: p.edit.Syncer, Builder: builder, Changes: p.publish.Changes}
 	return builder

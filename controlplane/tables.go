@@ -49,7 +49,6 @@ type Tables struct {
 
 	Queue       QueueStore
 	Folds       FoldStore
-	Edits       undo.EditLog
 	Rollouts    rollout.FlagStore
 	Timeline    timeline.Store
 	Acceptances timeline.AcceptanceStore

@@ -16,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/controlplane/undo"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
 // undoing is a simulation's platform without its reference, on either database.
@@ -62,6 +63,9 @@ func (u undoing) applyAll() uint64 {
 
 func (u undoing) undo(by model.Principal, id string, want undo.Action) undo.Result {
 	u.t.Helper()
+	if id == "" { // a client shows the caller's last change, and then names it
+		id = got(u.plane.Undo().Undo(u.t.Context(), by, undo.Request{DryRun: true}))(u.t).Target.ID
+	}
 	res := got(u.plane.Undo().Undo(u.t.Context(), by, undo.Request{Change: id}))(u.t)
 	if res.Action != want {
 		u.t.Fatalf("undoing %q did %s (%s), want %s", id, res.Action, res.Detail, want)
@@ -112,7 +116,7 @@ func TestUndoTakesTheCallersLastChange(t *testing.T) {
 		u.save(www, "mistake")
 		u.applyAll()
 		u.put(u.a.pipeline, home, "pipeline")
-		u.put(u.b.pipeline, otherWWW, "other")
+		other := u.put(u.b.pipeline, otherWWW, "other")
 		// Neither a refused change nor one that alters nothing counts.
 		unmet := operation(www, "x")[0]
 		unmet.IfExists = new(false)
@@ -128,7 +132,7 @@ func TestUndoTakesTheCallersLastChange(t *testing.T) {
 		u.put(u.a.pipeline, www, "")
 
 		// A retry does not undo the undo.
-		retried := undo.Request{IdempotencyKey: "key"}
+		retried := undo.Request{Change: other.ID, IdempotencyKey: "key"}
 		got(u.plane.Undo().Undo(ctx, u.b.pipeline, retried))(u.t)
 		if res := got(u.plane.Undo().Undo(ctx, u.b.pipeline, retried))(u.t); !res.Replayed {
 			u.t.Errorf("the retry did %+v", res)
@@ -137,7 +141,7 @@ func TestUndoTakesTheCallersLastChange(t *testing.T) {
 	})
 }
 
-func TestUndoStopsAtANewerDraftOfItsCaller(t *testing.T) {
+func TestUndoOfALiveChangeNeedsItsID(t *testing.T) {
 	undoTest(t, func(u undoing) {
 		good := u.put(u.operator, www, "good")
 		u.pause()
@@ -147,7 +151,7 @@ func TestUndoStopsAtANewerDraftOfItsCaller(t *testing.T) {
 
 		u.world.record(u.t, u.operator, "example.com", "refused", "TXT", "mine")
 		_, err := u.plane.Undo().Undo(u.t.Context(), u.operator, undo.Request{})
-		if why := reasonIn(u.t, err, change.CodeTarget); !strings.Contains(why.Message, "gdn discard example.com") || !strings.Contains(why.Message, "gdn undo "+good.ID) {
+		if why := reasonIn(u.t, err, change.CodeTarget); !strings.Contains(why.Message, "gdn undo "+shortid.Of(good.ID)) {
 			u.t.Errorf("the refusal: %v", why)
 		}
 		u.undo(u.operator, good.ID, undo.Revert)

@@ -4,7 +4,7 @@ import "context"
 
 // UndoRequest undoes a change, in whatever state it is.
 type UndoRequest struct {
-	Change  string   `json:"change,omitempty" doc:"The ID of a change, or a unique prefix. An operator can also name a version such as v12, or a rollback from one version to another such as v12-v10. The default is the caller's last change."`
+	Change  string   `json:"change,omitempty" doc:"The ID of a change, or a unique prefix. An operator can also name a version such as v12, or a rollback from one version to another such as v12-v10. The default is the caller's last change. If that is live, only a dry run may omit it; other requests get target_required."`
 	DryRun  bool     `json:"dry_run,omitzero" doc:"Return the change, the action and the plan without changing anything."`
 	Message string   `json:"message,omitempty" doc:"The reason to record in the history."`
 	Accept  []string `json:"accept,omitempty" doc:"The accept values of the effects that are intended."`

@@ -96,7 +96,7 @@ func (s *bake) writesIn(o *observed, r *evidence.BakeRollback, zones ...string) 
 			moved = append(moved, z.movedBackBy(r, name)...)
 		}
 	}
-	return evidence.WritesText(moved, o.writes(), true)
+	return evidence.WritesText(moved, o.writes(), false)
 }
 
 // protectionsOf says by zone which protections the rollback c has kept. c may be nil.

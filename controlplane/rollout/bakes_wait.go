@@ -90,7 +90,7 @@ func (e *Evidence) AftermathOf(ctx context.Context, c *change.Change) (a Afterma
 	if err != nil {
 		return a, fmt.Errorf("reading the evidence of change %s: %w", c.ID, err)
 	}
-	a.Writes = evidence.WritesText(model.Given(c.Checks.Moved, nil), o.writes(), o.hasCountedWrites(c))
+	a.Writes = evidence.WritesText(model.Given(c.Checks.Moved, nil), o.writes(), c.State == change.Reverted)
 	if !isPublished {
 		return a, nil
 	}
@@ -149,20 +149,6 @@ func (e *Evidence) readOf(ctx context.Context, c *change.Change) (*observed, err
 		o.rollout, _, err = e.cohort.Rollout(ctx, c.Rollout)
 	}
 	return o, err
-}
-
-// hasCountedWrites reports whether nodes have been counting for as long as the new origins of c have
-// served visitors. They count only during the trial and the bake.
-func (o *observed) hasCountedWrites(c *change.Change) bool {
-	bake := o.stored.Bake
-	switch {
-	case c.State == change.Reverted, o.Open && o.bakes() && !o.Terms.Done:
-		return true
-	case !c.Undone || bake == nil:
-		return false
-	}
-	// The undo has ended the bake, unless that had run out before.
-	return bake.State == evidence.BakeRolledBack || bake.State == evidence.BakeStopped
 }
 
 // writes returns the highest known count of each host's accepted writes. A node's restart resets its

@@ -40,8 +40,8 @@ func (r *urgentReplay) covers(hashes [2]string) bool {
 	return r != nil && r.hashes == hashes && time.Since(r.at) < urgentReuse
 }
 
-// replayUrgently is replayNow for an urgent undo. Nodes only connect to the origins. They compare no
-// responses, because the present ones may be the reason for the undo.
+// replayUrgently is replayNow for an urgent undo. Nodes only test the restored origins. They compare
+// no responses, because the present ones may be the reason for the undo.
 func (s *Previews) replayUrgently(ctx context.Context, sides Sides) (*Impact, error) {
 	if sides.TooLarge {
 		return tooLargeToReplay(), nil

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
@@ -168,31 +167,4 @@ func (q querier) deleteUnedited(ctx context.Context, ref change.ZoneRef, d *chan
 		return fmt.Errorf("delete zone %s: %w", ref.Name, err)
 	}
 	return nil
-}
-
-func (s queue) EditedAfter(ctx context.Context, ws string, name zone.Name, actor string, after time.Time) (edited bool, err error) {
-	// MATERIALIZED makes both databases search by zone rather than scan the workspace's entries.
-	err = s.db.single().row(ctx, `
-		WITH recent AS MATERIALIZED (
-			SELECT workspace, actor, action FROM edge.audit WHERE `+s.db.dialect.auditZone()+` = $1 AND at > $2 AND `+aboutZone+`)
-		SELECT EXISTS (SELECT 1 FROM recent WHERE workspace = $3 AND actor = $4 AND action NOT IN ('zone.change', `+notEdits+`))`,
-		name.String(), timeArg(after), ws, actor).Scan(&edited)
-	return edited, during("read the edits of a zone", err)
-}
-
-// recentEntries is how many of a workspace's newest audit entries MayHaveEdited reads.
-const recentEntries = 100
-
-// editLog implements undo.EditLog.
-type editLog struct{ db *DB }
-
-func (s editLog) MayHaveEdited(ctx context.Context, ws, actor string, after time.Time) (bool, error) {
-	var entries, edits int
-	err := s.db.single().row(ctx, `
-		SELECT count(*), count(CASE WHEN actor = $1 AND action NOT IN ('zone.change', `+notEdits+`) THEN 1 END)
-		FROM (SELECT at, actor, action FROM edge.audit WHERE workspace = $2 ORDER BY position DESC LIMIT $3) AS newest
-		WHERE at > $4`,
-		actor, ws, recentEntries, timeArg(after)).Scan(&entries, &edits)
-	// If every entry is recent, the edit may be among those that were not read.
-	return edits > 0 || entries == recentEntries, during("read the recent edits of a workspace", err)
 }

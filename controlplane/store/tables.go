@@ -28,7 +28,6 @@ func (db *DB) Tables() controlplane.Tables {
 
 		Queue:       queue{db},
 		Folds:       folds{db},
-		Edits:       editLog{db},
 		Rollouts:    rolloutFlags{db},
 		Timeline:    timelineStore{db},
 		Acceptances: acceptances{db},

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -17,6 +18,9 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/live"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/zonediff"
@@ -84,38 +88,13 @@ func (s *Undo) choose(ctx context.Context, p model.Principal, r Request) (string
 	return last.ID, nil
 }
 
-// checkNoNewerDraft refuses to take t for the caller's last change if the caller has saved edits since
-// that are not published. After a refused apply, those are what the caller wants to be rid of. It ignores
-// errors, because this check must not prevent an undo.
-func (s *Undo) checkNoNewerDraft(ctx context.Context, p model.Principal, t *target) error {
-	since := t.CreatedAt
-	if t.isLive() {
-		since = t.UpdatedAt
-	} else if t.State.Final() {
-		return nil
-	}
-	// The time of a publication is rounded down to a millisecond.
-	since = since.Add(time.Millisecond)
-	// The status builds all of the workspace's pending zones, which would delay every undo.
-	possible, err := s.edits.MayHaveEdited(ctx, p.Workspace, model.Actor(p), since)
-	if err == nil && !possible {
-		return nil
-	}
-	st, err := s.status.ZoneStatus(ctx, p, "")
-	if err != nil {
-		return nil
-	}
-	for _, z := range st.Zones.Items {
-		if z.State == model.ZoneLive {
-			continue
-		}
-		edited, _ := s.queue.EditedAfter(ctx, p.Workspace, z.Name, model.Actor(p), since)
-		if edited {
-			return change.Because(change.CodeTarget, "your last edits of %s are saved, but not published; gdn discard %[1]s PART drops those of one site or record; "+
-				"to undo the change that you made before them, run gdn undo %[2]s", z.Name, t.ID)
-		}
-	}
-	return nil
+// errUnnamed refuses to revert the caller's last change t unless the request names it. A refused edit
+// leaves no change, so after one the caller's last change is an earlier one that they still want.
+func errUnnamed(p model.Principal, t *target) error {
+	id := shortid.Of(t.ID)
+	edits := strings.Join(plural.FirstLines(change.DescribeFor(p, t.Change), 3), ", ")
+	why := change.Because(change.CodeTarget, "an undo must name a change that is live, and your last one is %s (%s)", id, edits)
+	return change.WithFix(why, "%s", remedy.UndoThis.Run(remedy.Line("undo", id)))
 }
 
 // firstAttempt returns the change that an earlier request made with an idempotency key, or nil.

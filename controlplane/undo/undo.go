@@ -17,7 +17,6 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
-	"github.com/guardyn-edge/guardyn/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
@@ -42,14 +41,6 @@ type QueueReader interface {
 	LastPublication(ctx context.Context, actor string) (change.Publication, error)
 	// WasReplaced reports whether version to has ever been activated directly after version from.
 	WasReplaced(ctx context.Context, from, to uint64) (bool, error)
-	// EditedAfter reports whether an actor has saved an edit of a zone after a time, other than by a change.
-	EditedAfter(ctx context.Context, ws string, name zone.Name, actor string, after time.Time) (bool, error)
-}
-
-// EditLog finds out quickly whether an actor has edited any zone of a workspace.
-type EditLog interface {
-	// MayHaveEdited can report an edit that does not exist.
-	MayHaveEdited(ctx context.Context, ws, actor string, after time.Time) (bool, error)
 }
 
 // Warnings knows after which changes requests fail.
@@ -62,11 +53,9 @@ type Warnings interface {
 type Config struct {
 	Store    Store
 	Queue    QueueReader
-	Edits    EditLog
 	Clock    *model.Clock
 	Changes  *publish.Changes
 	Restorer *history.Restorer
-	Status   *status.Status
 	Warnings Warnings
 	Gate     *approval.Gate
 }
@@ -75,11 +64,9 @@ type Config struct {
 type Undo struct {
 	store    Store
 	queue    QueueReader
-	edits    EditLog
 	clock    *model.Clock
 	changes  *publish.Changes
 	restorer *history.Restorer
-	status   *status.Status
 	warnings Warnings
 	gate     *approval.Gate
 	state    *live.State
@@ -90,15 +77,16 @@ type Undo struct {
 // New returns an Undo. It does not access the store.
 func New(c Config, l live.Services, rollouts *rollout.Rollouts) *Undo {
 	return &Undo{
-		store: c.Store, queue: c.Queue, clock: c.Clock, changes: c.Changes, restorer: c.Restorer, status: c.Status,
-		state: l.State, versions: l.Versions, rollouts: rollouts, warnings: c.Warnings, edits: c.Edits, gate: c.Gate,
+		store: c.Store, queue: c.Queue, clock: c.Clock, changes: c.Changes, restorer: c.Restorer,
+		state: l.State, versions: l.Versions, rollouts: rollouts, warnings: c.Warnings, gate: c.Gate,
 	}
 }
 
 // Request is a request to undo a change.
 type Request struct {
-	// Change is the ID of a change, or empty for the caller's last one. An operator can also name a
-	// version as v12, or a rollback from one version to another as v12-v10.
+	// Change is the ID of a change. An operator can also name a version as v12, or a rollback from one
+	// version to another as v12-v10. Empty means the caller's last change, but only a dry run or the
+	// undo of an unfinished change may rely on that.
 	Change         string
 	Message        string
 	Accept         []string
@@ -194,12 +182,10 @@ func (s *Undo) undo(ctx context.Context, p model.Principal, r Request) (res Resu
 	if err != nil {
 		return res, err
 	}
-	if r.Change == "" && !s.isRetry(ctx, p, o) {
-		if err := s.checkNoNewerDraft(ctx, p, t); err != nil {
-			return res, err
-		}
-	}
 	res.Target = t.ChangeView
+	if r.Change == "" && t.isLive() && !r.DryRun && !s.isRetry(ctx, p, o) {
+		return res, errUnnamed(p, t)
+	}
 	// The change can move on at any moment, so each step is followed by a look at its new state.
 	for began := time.Now(); !t.State.Final(); {
 		res.Action, err = s.withdraw(ctx, p, t, r.DryRun)

@@ -27,6 +27,9 @@ func DNSWarning(zone, name, topic, text string) ImpactEffect {
 // it did that at the same place before the change. The Example is the stranger's request.
 const CodeStrangerAdmitted = "stranger_admitted"
 
+// CodeOldOriginFails marks an undo that would replace a working origin with one that fails.
+const CodeOldOriginFails = "old_origin_fails"
+
 // AdmittedStrangers returns the warnings with CodeStrangerAdmitted. i may be nil.
 func AdmittedStrangers(i *Impact) (found []ImpactEffect) {
 	if i == nil {

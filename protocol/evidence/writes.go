@@ -51,8 +51,9 @@ func isWrite(group string) bool {
 }
 
 // WritesText says whether the moved hosts have accepted writes, which a return to the old origin can hide.
-// It returns "" if no host has moved. counted means that nodes have been counting since the move.
-func WritesText(moved []string, writes map[string]uint64, counted bool) string {
+// It returns "" if no host has moved. final means that the counts are those of a reverted trial. Any
+// others can miss writes, because nodes report late and forget their counts in a restart.
+func WritesText(moved []string, writes map[string]uint64, final bool) string {
 	if len(moved) == 0 {
 		return ""
 	}
@@ -62,8 +63,8 @@ func WritesText(moved []string, writes map[string]uint64, counted bool) string {
 			counts = append(counts, fmt.Sprintf("%s accepted at least %s after the move", host, plural.Count(int(n), "write")))
 		}
 	}
-	if counts == nil && !counted {
-		return "the new origin may have accepted writes, which nodes count only during a trial or bake"
+	if counts == nil && !final {
+		return "the new origin may have accepted writes, which the old origin may lack"
 	}
 	if counts == nil {
 		return "nodes counted no write that the new origin accepted"

@@ -31,6 +31,7 @@ const (
 	AwaitChange  Advice = "to wait for that change"
 	CancelChange Advice = "to cancel that change"
 
+	UndoThis    Advice = "to undo that change"
 	UndoLater   Advice = "to undo the later changes too"
 	UndoVersion Advice = "to undo only that version"
 	UndoNow     Advice = "to undo it now as an operator"

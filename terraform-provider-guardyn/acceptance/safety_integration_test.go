@@ -143,7 +143,11 @@ func TestIntegrationRollbackNeverBlocksTheFix(t *testing.T) {
 	m.run(1, apply, accept)
 	m.with(accept).run(0, apply, "1 changed")
 
-	f.gdn("undo")
+	last, err := f.api.Undo(t.Context(), client.UndoRequest{DryRun: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.gdn("undo", last.Target.ID)
 	publish("192.0.2.3")
 	if status, err := f.api.Config(t.Context()); err != nil || status.HasUnpublishedChanges {
 		t.Errorf("after the fix: %+v, %v", status, err)

@@ -16,7 +16,7 @@ func BenchmarkCommandCPU(b *testing.B) {
 	small, large := newCostFleet(b, current(b), 5_000), newCostFleet(b, current(b), 50_000)
 	for _, c := range []struct{ name, prepare, command string }{
 		{"apply", "record add ZONE applied A 192.0.2.1", "apply --safe --zone ZONE"},
-		{"undo", "record add ZONE undone A 192.0.2.1 --publish --wait", "undo"},
+		{"undo", "record add ZONE undone A 192.0.2.1 --publish --wait", "undo CHANGE"},
 		{"publish", "", "record add ZONE published A 192.0.2.1 --publish --wait"},
 		{"zone-status", "", "status ZONE"},
 		{"status", "record add ZONE saved A 192.0.2.1", "status"},
@@ -25,10 +25,13 @@ func BenchmarkCommandCPU(b *testing.B) {
 		for round := range rounds {
 			inZone := strings.NewReplacer("ZONE", fmt.Sprintf("zone%d.example", round+1))
 			for f, total := range totals {
+				command := inZone.Replace(c.command)
 				if c.prepare != "" {
-					f.run(inZone.Replace(c.prepare))
+					_, id, _ := strings.Cut(f.run(inZone.Replace(c.prepare)), "to undo it: gdn undo ")
+					id, _, _ = strings.Cut(id, "\n")
+					command = strings.Replace(command, "CHANGE", id, 1)
 				}
-				f.measureCommand(inZone.Replace(c.command), total)
+				f.measureCommand(command, total)
 			}
 		}
 		b.Run(c.name, func(b *testing.B) {

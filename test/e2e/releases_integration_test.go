@@ -48,7 +48,7 @@ func TestIntegrationReleasesInChromium(t *testing.T) {
 	}
 	commands := map[string][][]string{
 		"/control/release": {{"site", "set", siteHost, "--files", root + "/2"}, {"apply", "--wait", "--accept-disruption"}},
-		"/control/undo":    {{"undo"}},
+		"/control/undo":    {{"undo", "v2"}},
 	}
 	control := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		for _, args := range commands[r.URL.Path] {

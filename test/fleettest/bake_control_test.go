@@ -144,7 +144,7 @@ func TestSharedOutageBlamesNoChange(t *testing.T) {
 		"undone block": func(f fleet, _ *membersOrigin) {
 			f.block(`http.path == "/feed"`)
 			f.force()
-			f.succeeds("undo")
+			f.succeeds("undo LAST")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

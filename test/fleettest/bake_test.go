@@ -375,7 +375,7 @@ func TestUndoOfAWarnedBlockThatMatchedNoSample(t *testing.T) {
 			elapse(1600 * time.Millisecond)
 		}
 		f.wantFailure("custom rule 1")
-		f.succeeds("undo")
+		f.succeeds("undo LAST")
 		if body := f.crowd(1, "GET", homePage, "Cookie", "session=1"); body != "page" {
 			status, _ := f.gdn(exitGood, "status")
 			t.Errorf("a signed-in visitor still gets %q after:\n%s\n%s", body, out, status)

@@ -240,7 +240,7 @@ func TestFleetWithoutACohortIsOnlyWarned(t *testing.T) {
 		s.green.broken.Store(customers)
 		s.matches(setShop+"--now --origin "+s.green.url, "it had no trial, so nodes watch it and only warn")
 		elapse(time.Minute)
-		s.wantFailure("nodes counted no write that the new origin accepted")
+		s.wantFailure(uncountedWrites)
 		s.wantOrigin("green")
 	})
 }
@@ -308,7 +308,7 @@ func TestLostAnswersWarn(t *testing.T) {
 			f.Must(network.ExchangeDNS(resolver, "tcp", f.Nodes[0].DNSAddr(), new(dns.Msg).SetQuestion("db.example.com.", dns.TypeA)))
 		}
 		f.wantFailure("queries lost their answer", "gdn undo "+shortid.Of(f.lastChange().ID))
-		f.succeeds("undo")
+		f.succeeds("undo LAST")
 		f.answers("db.example.com", dns.TypeA, "192.0.2.7")
 		f.wantNoFailure()
 	})
@@ -458,7 +458,7 @@ func TestUndoOfAFallbackSendsNoPHPSource(t *testing.T) {
 		f.force("site add shop.example.com --no-tls --files " + dir)
 		f.force(setShop + "--fallback origin --origin http://" + f.Origin("application"))
 		f.Must(nil, os.WriteFile(filepath.Join(dir, "config.php"), []byte("<?php"), 0o600))
-		f.succeeds("undo")
+		f.succeeds("undo LAST")
 		f.strangerGets(shopHome+"config.php", http.StatusNotFound)
 		elapse(time.Minute)
 		f.matches("events example.com", "neither run nor send PHP files")

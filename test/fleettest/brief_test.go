@@ -38,9 +38,9 @@ func TestChangesPrintEditsChecksAndOneResult(t *testing.T) {
 			"checked: 5 recent requests, * on the old and the new backend, health probes in a trial",
 			"note: keep the old origin running in case you undo this; if the new one does worse, nodes only warn",
 			"✓ v2"+result)
-		f.wantLines("undo",
+		f.wantLines("undo "+f.ownLastChange(),
 			"undoing change * by operator@example.com, * ago",
-			"note: nodes counted no write that the new origin accepted",
+			"note: the new origin may have accepted writes, which the old origin may lack",
 			"www.example.com: /api origin "+second+" → "+first,
 			"checked: *",
 			"✓ v3"+result)

@@ -2,6 +2,7 @@ package fleettest_test
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli"
@@ -19,6 +20,9 @@ const (
 // gdn runs a command, and stops the test unless it exits with the code want.
 func (f fleet) gdn(want int, args ...string) (stdout, stderr string) {
 	f.t.Helper()
+	if at := slices.Index(args, ownLast); at >= 0 {
+		args = slices.Replace(slices.Clone(args), at, at+1, f.ownLastChange())
+	}
 	var out, errs strings.Builder
 	ctx := network.NewContext(f.t.Context(), f.Local) // or gdn doctor would ask a real resolver
 	exit := cli.Run(ctx, args, cli.Env{

@@ -46,7 +46,7 @@ func TestAnEditRepeatsNoOlderWarning(t *testing.T) {
 		f.RestartControl()
 		f.reports(map[string]any{"cohort": true, "stale": false})
 		f.matches("record add example.com note TXT 1 --now", "!warning")
-		f.matches("undo", "!warning: example.com: (record|rule|load)")
+		f.matches("undo LAST", "!warning: example.com: (record|rule|load)")
 		f.succeeds("record add example.com note TXT 2")
 		f.matches("apply --safe", "!warning")
 		f.matches("status", "record old CNAME", "in maintenance")

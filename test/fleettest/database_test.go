@@ -170,7 +170,7 @@ func TestFullDatabaseIsNamedUntilRepaired(t *testing.T) {
 			CREATE TRIGGER grow_activation AFTER INSERT ON activation BEGIN INSERT INTO ballast VALUES (zeroblob(1000000)); END;
 			CREATE TRIGGER grow_node AFTER UPDATE ON node BEGIN INSERT INTO ballast VALUES (zeroblob(1000000)); END;
 			PRAGMA max_page_count = 1`)
-		for _, command := range []string{"undo", "undo", "rollback --emergency"} {
+		for _, command := range []string{"undo LAST", "undo LAST", "rollback --emergency"} {
 			f.within(5*time.Second, command, func() { f.rejects(strings.Fields(command), "disk is full", "gdn node hold") })
 		}
 		elapse(10 * time.Second)
@@ -181,7 +181,7 @@ func TestFullDatabaseIsNamedUntilRepaired(t *testing.T) {
 		f.execSQL(`PRAGMA max_page_count = 1000000; DROP TRIGGER grow_activation; DROP TRIGGER grow_node`)
 		elapse(3 * time.Second)
 		f.wantObstacle("")
-		f.gdn(exitGood, "undo")
+		f.gdn(exitGood, "undo", ownLast)
 		f.answers("www.own.example", dns.TypeTXT)
 	})
 }

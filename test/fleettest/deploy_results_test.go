@@ -14,15 +14,14 @@ const (
 	uncountedWrites = "the new origin may have accepted writes"
 )
 
-func TestUndoSaysWhenNodesWereNotCountingWrites(t *testing.T) {
+func TestUndoNeverClaimsThatNoWriteIsStranded(t *testing.T) {
 	cases := []struct {
 		name, flags string
 		later       time.Duration
-		want        string
 	}{
-		{"during the bake", "", time.Minute, noWrites},
-		{"without a bake", " --bake 0", time.Minute, uncountedWrites},
-		{"after the bake", " --bake 1m", 2 * time.Minute, uncountedWrites},
+		{"during the bake", "", time.Minute},
+		{"without a bake", " --bake 0", time.Minute},
+		{"after the bake", " --bake 1m", 2 * time.Minute},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -32,9 +31,9 @@ func TestUndoSaysWhenNodesWereNotCountingWrites(t *testing.T) {
 				f.succeeds("apply --safe" + c.flags)
 				move := f.lastChange().ID
 				elapse(c.later)
-				f.matches("undo "+move, c.want)
+				f.matches("undo "+move, uncountedWrites)
 				elapse(time.Minute)
-				f.matches("change show --json "+move, c.want)
+				f.matches("change show --json "+move, uncountedWrites)
 			})
 		})
 	}

@@ -336,7 +336,7 @@ func TestDeadResolverLeavesTargetsUnchecked(t *testing.T) {
 		}
 		elapse(time.Minute)
 		f.queries.Store(0)
-		for _, command := range []string{"undo", "undo", "rollback --zone example.com --safe", "rollback 1 --safe"} {
+		for _, command := range []string{"undo LAST", "undo LAST", "rollback --zone example.com --safe", "rollback 1 --safe"} {
 			f.succeeds(command)
 		}
 		if n := f.queries.Load(); n > 0 {
@@ -427,12 +427,12 @@ func TestWayBackSaysHowLongResolversKeepTheAnswer(t *testing.T) {
 				t.Errorf("%s: want %q once in:\n%s", command, text, output)
 			}
 		}
-		for i, command := range []string{"undo", "rollback --safe --discard", "rollback --zone example.com --safe --discard", "rollback 1 --emergency --discard"} {
+		for i, command := range []string{"undo LAST", "rollback --safe --discard", "rollback --zone example.com --safe --discard", "rollback 1 --emergency --discard"} {
 			f.setRecords(exitGood, fmt.Sprint("api A 192.0.2.", 100+i))
 			wantOnce(command, "api.example.com for up to 24h")
 		}
 		f.succeeds("record rm example.com spare A --now")
-		wantOnce("undo", "spare.example.com for up to 5m")
+		wantOnce("undo LAST", "spare.example.com for up to 5m")
 	})
 }
 

@@ -85,7 +85,7 @@ func TestWarningExcusesOnlyItsRule(t *testing.T) {
 				}
 				f.force()
 				undo := f.advisedUndo()
-				_, err := f.API.Undo(t.Context(), client.UndoRequest{})
+				_, err := f.API.Undo(t.Context(), client.UndoRequest{Change: f.ownLastChange()})
 				wantCode(t, err, "consent_required")
 				f.succeeds(undo + f.isRefused(undo, c.asks))
 				f.strangerGets(shopFront+"cart", http.StatusOK)

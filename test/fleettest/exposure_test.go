@@ -118,11 +118,11 @@ func TestUndoThatNoNodeHasChecked(t *testing.T) {
 				f.Disconnect("edge-1")
 				var accept string
 				if c.asks != "" {
-					_, err := f.API.Undo(t.Context(), client.UndoRequest{})
+					_, err := f.API.Undo(t.Context(), client.UndoRequest{Change: f.ownLastChange()})
 					wantCode(t, err, "consent_required")
-					accept = f.isRefused("undo", c.asks)
+					accept = f.isRefused("undo LAST", c.asks)
 				}
-				wantText(t, f.succeeds("undo --wait=false"+accept), "no node")
+				wantText(t, f.succeeds("undo LAST --wait=false"+accept), "no node")
 			})
 		})
 	}

@@ -82,7 +82,7 @@ func TestIdleServerRarelyWritesReadsOrRequests(t *testing.T) {
 
 func TestPublishingAndUndoAreAsFastAfterAnIdleHour(t *testing.T) {
 	for name, command := range map[string][]string{
-		"direct": {"apply", "--accept-disruption"}, "trial": {"apply", "--safe"}, "undo": {"undo"},
+		"direct": {"apply", "--accept-disruption"}, "trial": {"apply", "--safe"}, "undo": {"undo", ownLast},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {

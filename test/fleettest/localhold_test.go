@@ -134,7 +134,7 @@ func TestExposureNeedsConsentWhileAllNodesAreHeld(t *testing.T) {
 		f.setText("v", "mistake")
 		f.holdAll()
 		f.rejects([]string{"undo", protection}, "served to anyone", "nothing was published")
-		out, _ := f.gdn(exitGood, "undo")
+		out, _ := f.gdn(exitGood, "undo", ownLast)
 		wantText(t, out, "is live on 2 nodes")
 	})
 }

@@ -25,6 +25,15 @@ var offerCases = []struct {
 		o.answers("v.example.com", dns.TypeTXT)
 		wantText(o.t, o.lastChange().Message, message)
 	}},
+	{"undo without an ID", remedy.UndoThis, func(o *office) {
+		o.succeeds("record set example.com v TXT mistake --now")
+		o.annDraftsInZone()
+		command := o.offered(o.refusal("undo"))
+		o.succeeds("record add example.com later TXT 1 --now")
+		o.shell(exitGood, command)
+		o.answers("v.example.com", dns.TypeTXT, "1")
+		o.answers("later.example.com", dns.TypeTXT, "1")
+	}},
 	{"sync saves only the removal that was shown", remedy.AcceptOne, func(o *office) {
 		o.export("  v:", "  renamed:")
 		command := o.offered(o.refusal("sync", o.dir))
@@ -86,7 +95,7 @@ var offerCases = []struct {
 	{"record repeats a harmful edit", remedy.AcceptAll, func(o *office) {
 		const removal = "record rm example.com v TXT --publish --wait"
 		o.takes(remedy.AcceptOne, o.refusal(removal))
-		o.succeeds("undo")
+		o.succeeds("undo LAST")
 		o.answers("v.example.com", dns.TypeTXT, "1")
 		o.annDraftsInZone()
 		o.follow(o.refusal(removal))

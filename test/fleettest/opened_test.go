@@ -42,7 +42,7 @@ func refuseAll(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.Stat
 
 func TestURLThatOpensWithoutConsentIsAProblem(t *testing.T) {
 	for name, remedy := range map[string][]string{
-		"undone":   {"undo"},
+		"undone":   {"undo", ownLast},
 		"declared": {"check", "add", rig.Zone, "admin", adminURL, "--now"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -64,7 +64,7 @@ func TestPHPListEditIsNoMove(t *testing.T) {
 			s.succeeds(setShop + "--now " + option)
 			s.crowd(5, "POST", phpHome+"/")
 			s.browse(6, "/")
-			s.matches("undo", want)
+			s.matches("undo LAST", want)
 		}
 		undoAfterWrites("--php-static /assets,/data", "!after the move|new origin")
 		undoAfterWrites("--php-root "+s.root+"/v2", "after the move")

@@ -158,7 +158,7 @@ func TestPHPRootStaysPrivateOnEveryWayBack(t *testing.T) {
 				s.rollsBackOnHarm()
 				s.browse(4, "/")
 				s.succeeds(setShop + "--now " + s.php("/assets"))
-				accept := s.isRefused("undo", protection)
+				accept := s.isRefused("undo LAST", protection)
 				wantText(s.t, s.succeeds(fmt.Sprint("rollback --dry-run ", public)), protection)
 
 				hold, err := s.Nodes[0].Hold(s.t.Context(), node.HoldRequest{DryRun: former != "files"})
@@ -175,7 +175,7 @@ func TestPHPRootStaysPrivateOnEveryWayBack(t *testing.T) {
 				if former == "files" { // otherwise the previous version fails too
 					wantText(s.t, s.succeeds("status example.com"), protection)
 				}
-				s.succeeds("undo" + accept)
+				s.succeeds("undo LAST" + accept)
 				s.strangerGets(phpBackup, http.StatusOK)
 			})
 		})
@@ -200,7 +200,7 @@ func TestPHPReplacesAnOriginAndKeepsItsRefusals(t *testing.T) {
 		s.strangerGets(phpBackup, http.StatusNotFound)
 
 		s.isRefused(setShop+"--now --files "+s.root+"/v1", "a private file of the PHP application", "with its logs and backups")
-		s.succeeds("undo")
+		s.succeeds("undo LAST")
 		s.strangerGets(phpBackup, http.StatusForbidden)
 		s.wantNoCron()
 	})

@@ -157,7 +157,7 @@ func TestThePreviousReleaseSuppliesHashedAssets(t *testing.T) {
 		f.wantChunks("after another release", "2 3")
 
 		f.restart(func() {})
-		f.run("undo")
+		f.run("undo", ownLast)
 		f.wantChunks("after an undo", "2")
 		f.release(3)
 		f.wantChunks("after a second attempt", "2 3")
@@ -171,7 +171,7 @@ func TestAnUncertainNodeServesNoUndoneRelease(t *testing.T) {
 		f.release(2)
 		f.AddNode(client.NewNode{Name: "late", Cohort: true})
 		time.Sleep(5 * time.Second)
-		f.run("undo")
+		f.run("undo", ownLast)
 		f.wantChunks("after an undo", "1")
 		f.release(3)
 		f.wantChunks("after a release", "1 3")
@@ -180,7 +180,7 @@ func TestAnUncertainNodeServesNoUndoneRelease(t *testing.T) {
 		f.Must(nil, os.Chtimes(f.dir(1), time.Time{}, time.Unix(2e9, 0)))
 		f.set("--files", f.dir(1))
 		f.publish()
-		f.run("undo")
+		f.run("undo", ownLast)
 		f.wantChunks("after the undo of a reused directory", "3")
 	})
 }

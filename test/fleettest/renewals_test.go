@@ -100,7 +100,7 @@ func TestRenewalOutlastsTheWayBackFromAMistake(t *testing.T) {
 				f.setText("v", "mistake")
 				second := f.renew(60)
 				third := f.renew(90)
-				out := f.succeeds(command)
+				out := f.atTerminal(exitGood, strings.NewReader("y\n"), strings.Fields(command)...)
 				f.answers("v.example.com", dns.TypeTXT, "good")
 				f.presents(third)
 				f.gdn(exitGood, commandIn(t, undoOfRenewal, out)...)

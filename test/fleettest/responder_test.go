@@ -128,29 +128,14 @@ func TestHistoryOnlyNamesTheZonesBeyondItsLimit(t *testing.T) {
 	})
 }
 
-func TestBareUndoAsksIfSomeoneHasPublishedSince(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		in := startIncident(t, 1)
-		out := in.f.atTerminal(exitError, strings.NewReader("n\n"), "undo")
-		wantTexts(t, out, "not the newest", "ci@"+in.zone, "nothing was changed")
-		in.f.atTerminal(exitGood, strings.NewReader("y\n"), "undo")
-		in.f.answers("v.example.com", dns.TypeTXT)
-		in.f.setText("newest", "1")
-		in.f.atTerminal(exitGood, strings.NewReader(""), "undo")
-	})
-}
-
 func TestRollbackWarnsThatItRestoresWhatWasUndone(t *testing.T) {
 	for _, command := range []string{"rollback", "rollback --safe", "rollback --zone example.com", "rollback v2"} {
 		t.Run(command, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				f := startSite(t, 1)
 				f.setText("mistake", "1")
-				f.gdn(exitGood, "undo")
-				args := strings.Fields(command)
-				wantTexts(t, f.atTerminal(exitError, strings.NewReader("n\n"), args...), "brings back change", "[y/N]")
-				f.answers("mistake.example.com", dns.TypeTXT)
-				f.prints(args, "brings back change")
+				f.gdn(exitGood, "undo", ownLast)
+				wantTexts(t, f.atTerminal(exitGood, strings.NewReader(""), strings.Fields(command)...), "brings back change")
 				f.answers("mistake.example.com", dns.TypeTXT, "1")
 			})
 		})
@@ -164,7 +149,7 @@ func TestRollbackThatDoesNotWaitClaimsNothingAboutNodes(t *testing.T) {
 		f.force("record rm example.com db A")
 		f.Disconnect("edge-1")
 		elapse(18 * time.Second)
-		f.prints([]string{"rollback"}, "rolled back to v2", "absent: edge-1")
+		f.prints([]string{"rollback", "--wait=false"}, "rolled back to v2", "absent: edge-1")
 	})
 }
 

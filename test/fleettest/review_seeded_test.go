@@ -101,7 +101,10 @@ func (w *teamwork) act(p person, random *rand.Rand) {
 		_, err := p.api.Apply(ctx, client.ApplyRequest{AcceptDisruption: true})
 		w.record("routine apply", err, nil)
 	case n < 12:
-		_, err := p.api.Undo(ctx, client.UndoRequest{})
+		last, err := p.api.Undo(ctx, client.UndoRequest{DryRun: true})
+		if err == nil {
+			_, err = p.api.Undo(ctx, client.UndoRequest{Change: last.Target.ID})
+		}
 		w.record("undo", err, nil)
 	case n < 15:
 		plan, err := p.api.Plan(ctx, client.PlanOptions{Scope: w.scope()})

@@ -81,7 +81,7 @@ func TestSyncIsOneChangeThatNeedsConsentAndCanBeUndone(t *testing.T) {
 		r.sync(exitGood, "--publish", "--detailed-exitcode")
 		r.sync(exitGood, "--dry-run", "--detailed-exitcode")
 
-		r.gdn(exitGood, "undo", "--accept="+r.effectsOfUndo())
+		r.gdn(exitGood, "undo", ownLast, "--accept="+r.effectsOfUndo())
 		r.serves("1", "page")
 		r.gdn(exitError, "zone", "show", "second.example")
 		r.wantNoDraft()
@@ -142,7 +142,7 @@ func TestSyncRemovesAZoneWithItsChange(t *testing.T) {
 		r.answers("www.second.example", dns.TypeA)
 		r.wantNoDraft()
 
-		r.gdn(exitGood, "undo")
+		r.gdn(exitGood, "undo", ownLast)
 		r.answers("www.second.example", dns.TypeA, "192.0.2.1", "192.0.2.2")
 		r.wantNoDraft()
 	})
@@ -206,7 +206,7 @@ func TestUndoSkipsASyncThatWasSentTwice(t *testing.T) {
 
 		out, _ := r.gdn(exitGood, "undo", retry)
 		wantText(t, out, "Nothing to undo: it changed nothing")
-		r.gdn(exitGood, "undo")
+		r.gdn(exitGood, "undo", ownLast)
 		r.serves("1", "page")
 	})
 }

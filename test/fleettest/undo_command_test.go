@@ -58,7 +58,7 @@ const banVisitor = `ip.src == ip("127.9.0.1")`
 
 func TestBanUndoAndRedoTakeFiveCommandsWithOnlyAccept(t *testing.T) {
 	for name, redo := range map[string]func(fleet) []string{
-		"redo with undo": func(fleet) []string { return []string{"undo"} },
+		"redo with undo": func(fleet) []string { return []string{"undo", ownLast} },
 		"redo with apply": func(f fleet) []string {
 			f.block(banVisitor)
 			return []string{"apply", "--safe"}
@@ -84,7 +84,7 @@ func TestBanUndoAndRedoTakeFiveCommandsWithOnlyAccept(t *testing.T) {
 				}
 				run("apply", "--safe")
 				f.wantVisit(http.StatusForbidden)
-				f.gdn(exitGood, "undo")
+				f.gdn(exitGood, "undo", ownLast)
 				f.wantVisit(http.StatusOK)
 				run(redo(f)...)
 				f.wantVisit(http.StatusForbidden)
@@ -238,8 +238,7 @@ func TestSafeRollbackNeedsConsentToHarmOnly(t *testing.T) {
 		f.gdn(exitGood, "apply", "--safe")
 		f.answers("new.example.com", dns.TypeA, "192.0.2.9")
 		_, refusal := f.gdn(exitError, "rollback", "-m", "why")
-		_, refusal = f.gdn(exitError, commandIn(t, hintedCommand, refusal)...)
-		wantText(t, refusal, "run: gdn rollback -m why --safe --accept=")
+		wantText(t, refusal, "run: gdn rollback -m why --accept=")
 		f.gdn(exitGood, commandIn(t, hintedCommand, refusal)...)
 		f.answers("new.example.com", dns.TypeA)
 

@@ -110,15 +110,15 @@ func TestUndoTriesTheOriginsThatItRestores(t *testing.T) {
 				test.change(f, blue, f.stoppableOrigin("green"))
 				blue.stop()
 				if test.want == "" {
-					f.within(time.Second, "the undo", func() { f.gdn(exitGood, "undo", "--wait=false") })
+					f.within(time.Second, "the undo", func() { f.gdn(exitGood, "undo", ownLast, "--wait=false") })
 					return
 				}
 				f.within(time.Second, "the refusal", func() {
-					_, err := f.API.Undo(t.Context(), client.UndoRequest{})
+					_, err := f.API.Undo(t.Context(), client.UndoRequest{Change: f.ownLastChange()})
 					wantCode(t, err, "consent_required")
 				})
 				f.prints([]string{"undo", "--dry-run"}, test.want)
-				_, refusal := f.gdn(exitError, "undo", "--wait=false")
+				_, refusal := f.gdn(exitError, "undo", ownLast, "--wait=false")
 				f.visit("http://shop.example.com/", http.StatusOK, f.Nodes[0])
 				f.gdn(exitGood, commandIn(t, hintedCommand, refusal)...)
 			})
@@ -146,14 +146,14 @@ func TestEmergencyRollbackToADeadOriginAsksNothing(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startShop(t, 1, func(fleet) string { return "--origin " + silentOrigin })
 		f.force("site set shop.example.com --origin " + f.stoppableOrigin("green").url)
-		f.gdn(exitError, "undo")
+		f.gdn(exitError, "undo", ownLast)
 		wantTexts(t, f.atTerminal(exitGood, strings.NewReader(""), "rollback", "--emergency"), "rolled back to v1")
 	})
 }
 
 func TestEveryWayBackEndsTheMistakesCachedResponses(t *testing.T) {
 	for name, back := range map[string]func(fleet){
-		"undo":     func(f fleet) { f.gdn(exitGood, "undo") },
+		"undo":     func(f fleet) { f.gdn(exitGood, "undo", ownLast) },
 		"rollback": func(f fleet) { f.gdn(exitGood, "rollback", "--emergency", "--wait") },
 		"hold":     fleet.holdAll,
 	} {

@@ -173,7 +173,7 @@ func TestUndoOnAHealthyFleetWaitsForNoTimer(t *testing.T) {
 		elapse(10 * time.Millisecond)
 		in.wantOrigin(true)
 		in.wantPending(false)
-		in.tenant.prints([]string{"undo", "-v"}, "brings back a change", "published with a trial")
+		in.tenant.prints([]string{"undo", ownLast, "-v"}, "brings back a change", "published with a trial")
 	})
 }
 
@@ -183,9 +183,9 @@ func TestUrgentUndoNeedsConsentToHarm(t *testing.T) {
 		f.gdn(exitGood, "record", "add", rig.Zone, "new", "A", "192.0.2.9", "--publish", "--wait")
 		f.answers("new.example.com", dns.TypeA, "192.0.2.9")
 		f.Disconnect("edge-2")
-		_, err := f.API.Undo(t.Context(), client.UndoRequest{})
+		_, err := f.API.Undo(t.Context(), client.UndoRequest{Change: f.ownLastChange()})
 		wantCode(t, err, "consent_required")
-		_, refusal := f.gdn(exitError, "undo", "--wait=false")
+		_, refusal := f.gdn(exitError, "undo", ownLast, "--wait=false")
 		f.prints(append(commandIn(t, hintedCommand, refusal), "-v"), "published directly")
 	})
 }

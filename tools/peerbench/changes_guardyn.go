@@ -45,16 +45,21 @@ func (r *changeRun) guardynMethods() []editMethod {
 	}
 	now := func(revision int) error { return set(revisionText(revision), "--now") }
 	save := func(revision int) error { return set(revisionText(revision)) }
-	makeMistake := func(revision int) error {
+	var mistake string
+	makeMistake := func(revision int) (err error) {
 		if err := now(revision); err != nil {
 			return err
 		}
-		return set("not-"+revisionText(revision), "--now")
+		if err := set("not-"+revisionText(revision), "--now"); err != nil {
+			return err
+		}
+		mistake, err = r.lastChangeID()
+		return err
 	}
 	return []editMethod{
 		{name: r.build + " site set --now", publish: now},
 		{name: r.build + " apply --safe", prepare: save, publish: func(int) error { return r.do("apply", "--safe") }},
-		{name: r.build + " undo", prepare: makeMistake, publish: func(int) error { return r.do("undo") }},
+		{name: r.build + " undo", prepare: makeMistake, publish: func(int) error { return r.do("undo", mistake) }},
 	}
 }
 

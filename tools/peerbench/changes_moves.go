@@ -46,6 +46,13 @@ func (r *changeRun) measureMoves() error {
 			{"undo"},
 		}
 		for i, args := range commands {
+			if args[0] == "undo" {
+				move, err := r.lastChangeID()
+				if err != nil {
+					return err
+				}
+				args = append(args, move)
+			}
 			if err := r.addCost(&costs[i], args); err != nil {
 				return err
 			}
@@ -80,6 +87,14 @@ func (r *changeRun) addCost(c *commandCost, args []string) error {
 	c.cpu = append(c.cpu, after-before)
 	c.checks = append(c.checks, checkedLine.FindString(out))
 	return nil
+}
+
+func (r *changeRun) lastChangeID() (string, error) {
+	changes, err := r.latestChanges(1)
+	if err != nil {
+		return "", err
+	}
+	return changes[0].ID, nil
 }
 
 // latestChanges returns changes with their bakes, newest first.

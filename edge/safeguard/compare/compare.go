@@ -43,6 +43,8 @@ const (
 type Backends struct {
 	Node runner.Node
 
+	failing failingPages
+
 	mu    sync.Mutex
 	zones map[zone.ID]*recent
 }

@@ -310,6 +310,9 @@ func (p *plan) addUnreachable(all findings, c *connectCase) {
 	// The host is not part of the ID, because for a routed pool it depends on the samples.
 	e := p.effect("", &harm{harmConnect, "forwarded", p.nameOf(c.endpoint) + " " + c.problem}, c.text)
 	e.Name = c.host
+	if p.undo {
+		e.Code = evidence.CodeOldOriginFails
+	}
 	if c.origin != nil && p.isUnreachable(c.origin.Pool) {
 		e.Cause = evidence.CauseNoOrigin
 	}

@@ -18,6 +18,9 @@ type OldOrigin struct {
 	Origin *pool.Origin // nil for the target of a proxied record
 }
 
+// keyOf returns the OldOrigin.Key of an endpoint.
+func keyOf(host string, e endpoint) string { return evidence.EffectID(host, e.text) }
+
 // OldOrigins returns the old origins by zone. rollback leads from a change back to the version before
 // it. The result omits zones with no_compare, whose origins must get no requests.
 func (b *Backends) OldOrigins(ctx context.Context, rollback *replay.Comparison, recorder *traffic.Recorder) map[string][]OldOrigin {
@@ -34,7 +37,7 @@ func (b *Backends) OldOrigins(ctx context.Context, rollback *replay.Comparison, 
 				needed = m.to
 			}
 			for _, e := range needed {
-				old := OldOrigin{Host: m.host, Name: p.nameOf(e), Key: evidence.EffectID(m.host, e.text), Origin: e.origin}
+				old := OldOrigin{Host: m.host, Name: p.nameOf(e), Key: keyOf(m.host, e), Origin: e.origin}
 				byZone[c.Name()] = append(byZone[c.Name()], old)
 			}
 		}

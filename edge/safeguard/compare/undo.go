@@ -2,7 +2,6 @@ package compare
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -18,21 +17,19 @@ import (
 
 // The control plane waits 750 ms for all nodes to check an undo. These two steps must fit in that.
 const (
-	undoSamplingTime   = 100 * time.Millisecond
-	undoConnectTimeout = 500 * time.Millisecond
+	undoSamplingTime  = 100 * time.Millisecond
+	undoOriginTimeout = 500 * time.Millisecond
 )
 
-// CheckUndo is Compare for an urgent undo. It sends no requests, because the present origin's responses
-// may be the reason for the undo. It checks directories, runs the checks that need no server, and
-// connects to the origins that the undo returns to.
+// CheckUndo is Compare for an urgent undo. It compares no responses, because the present origin's may
+// be the reason for the undo. It checks directories, runs the checks that need no server, and requests
+// "/" from the origins that the undo returns to.
 //
-// For example, a site moved from blue to green, and blue was shut down. The undo is harmful if green
-// accepts a connection and blue does not. If both fail, visitors have nothing to lose.
+// For example, a site moved from blue to green, and blue was shut down or now returns 500. The undo is
+// harmful if green works. If both fail, visitors have nothing to lose.
 func (b *Backends) CheckUndo(ctx context.Context, c *replay.Comparison, recorder *traffic.Recorder) *evidence.Impact {
 	plans, results := b.newPlans(ctx, c, recorder)
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // ends the attempts whose result was not needed
-	dialer := &undoDialer{recorder: recorder, attempts: map[attemptKey]*attempt{}}
+	dialer := &undoDialer{recorder: recorder, failing: &b.failing, attempts: map[attemptKey]*attempt{}}
 	var running sync.WaitGroup
 	for _, p := range plans {
 		running.Go(func() {
@@ -183,90 +180,4 @@ func endpointsOf(z *edge.Zone, host string, d *decision.Decision) (primary, stan
 		}
 	}
 	return nil, nil
-}
-
-// tryMoves adds a failed connectCase for each origin that would turn visitors away.
-func (p *plan) tryMoves(ctx context.Context, d *undoDialer, moves []move) {
-	// A silent origin uses up all the time, so both sides of every move start at once.
-	to, from := make([][]*attempt, len(moves)), make([][]*attempt, len(moves))
-	for i, m := range moves {
-		to[i] = d.start(ctx, p.change.After, m.host, m.to)
-		from[i] = d.start(ctx, p.change.Before, m.host, m.from)
-		if len(to[i]) < len(m.to) || len(from[i]) < len(m.from) {
-			p.untried = true
-		}
-	}
-	for i, m := range moves {
-		needed := slices.DeleteFunc(slices.Clone(to[i]), func(a *attempt) bool { return slices.ContainsFunc(m.from, a.sameAs) })
-		// An undo that only removes origins must leave one that works.
-		if len(needed) == 0 && !slices.ContainsFunc(to[i], (*attempt).succeeds) {
-			needed = to[i]
-		}
-		for _, a := range needed {
-			if a.succeeds() {
-				continue
-			}
-			worksNow := len(m.from) == 0 || slices.ContainsFunc(from[i], (*attempt).succeeds)
-			if worksNow {
-				p.connects = append(p.connects, &connectCase{endpoint: a.endpoint, host: m.host, checked: true, problem: a.problem})
-			}
-		}
-	}
-}
-
-// undoDialer makes up to maxConnects connections for one undo, and shares their results.
-type undoDialer struct {
-	recorder *traffic.Recorder
-
-	mu       sync.Mutex
-	attempts map[attemptKey]*attempt
-}
-
-type attemptKey struct{ host, endpoint string }
-
-// An attempt is a connection to an origin.
-type attempt struct {
-	endpoint
-	done    chan struct{}
-	problem string // set before done is closed
-}
-
-// succeeds waits for the attempt to end.
-func (a *attempt) succeeds() bool {
-	<-a.done
-	return a.problem == ""
-}
-
-// start returns an attempt for each of the endpoints that are within the limit.
-func (d *undoDialer) start(ctx context.Context, z *edge.Zone, host string, endpoints []endpoint) (started []*attempt) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, e := range endpoints {
-		key := attemptKey{host, e.text}
-		if d.attempts[key] == nil {
-			if len(d.attempts) == maxConnects {
-				continue
-			}
-			d.attempts[key] = &attempt{endpoint: e, done: make(chan struct{})}
-			go d.connect(ctx, z, host, d.attempts[key])
-		}
-		started = append(started, d.attempts[key])
-	}
-	return started
-}
-
-func (d *undoDialer) connect(ctx context.Context, z *edge.Zone, host string, a *attempt) {
-	defer close(a.done)
-	ctx, cancel := context.WithTimeout(ctx, undoConnectTimeout)
-	defer cancel()
-	host, wildcard := strings.CutPrefix(host, "*.")
-	err := traffic.Connect(ctx, d.recorder, z, host, a.origin, a.record)
-	switch {
-	case err == nil, errors.Is(err, traffic.ErrNotSent): // a node without a proxy has no visitors
-	case ctx.Err() != nil:
-		a.problem = connectionProblem(context.DeadlineExceeded)
-	case wildcard && a.failedInHandshake(err): // visitors may use another server name
-	default:
-		a.problem = connectionProblem(err)
-	}
 }

@@ -74,6 +74,7 @@ func (s *session) planOldOrigins(ctx context.Context, live, candidate *edge.View
 		for _, o := range origins {
 			baselines.Go(func() {
 				page := s.m.oldPage(ctx, live, o, func(p pageState) bool { return !p.fails() })
+				s.m.backends.NoteOldPage(o.Key, page.Status)
 				s.mu.Lock()
 				defer s.mu.Unlock()
 				s.oldPages[o.Key] = page

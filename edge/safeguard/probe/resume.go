@@ -142,6 +142,9 @@ func (m *Monitor) resumeBakes() (resumed []*session) {
 		s.switchedAt, s.endsBy = b.SwitchedAt, b.EndsBy
 		s.storedEnd = b.EndsBy
 		s.oldPages = b.OldPages
+		for key, page := range b.OldPages {
+			m.backends.NoteOldPage(key, page.Status)
+		}
 		s.watch = m.c.Traffic.Watch(b.before, b.after)
 		traffic.Resume(s.watch, m.c.Live(), b.SwitchedAt, b.Baselines)
 		s.setWarning(b.Warns)

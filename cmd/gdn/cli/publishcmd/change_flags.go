@@ -50,7 +50,7 @@ func NeedPublish(cmd *cobra.Command, publish bool, names ...string) error {
 type waitLimit time.Duration
 
 func (l *waitLimit) add(cmd *cobra.Command) {
-	cmd.Flags().Func("timeout", "stop waiting after this `DURATION` (default: no limit until the change is published, "+
+	cmd.Flags().Func("timeout", "stop waiting after this `DURATION`; the change continues (default: no limit until the change is published, "+
 		"then 2m for the nodes)", func(text string) error {
 		var d time.Duration
 		if cmdutil.DurationFlag(&d, 0).Set(text) != nil || d <= 0 {

@@ -24,13 +24,14 @@ import (
 
 // This file implements --now. A command supplies only its edit; package liveedit explains the rest.
 
-const NowUsage = "publish only this edit, and wait until the nodes serve it; if that fails, nothing changes"
+const NowUsage = "publish only this edit, and wait until the nodes serve it; a refused edit is not saved"
 
 const NowHelp = `
 
-With --now, the edit is checked against real traffic and published alone, or nothing changes. An edit
-marked ! can interrupt traffic. The exit codes are those of gdn change wait. Without --now, the edit
-joins the zone's draft for gdn apply --safe.`
+With --now, the edit is checked against real traffic and published alone. If it is refused or fails its
+trial, nothing changes. --timeout ends only the wait: the change stays queued until it is published, or
+until gdn undo cancels it. An edit marked ! can interrupt traffic. The exit codes are those of
+gdn change wait. Without --now, the edit joins the zone's draft for gdn apply --safe.`
 
 // AddNow gives a command --now, and the flags that need it.
 func (f *ChangeFlags) AddNow(a *Publisher, cmd *cobra.Command) {

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
 )
 
 // rollbackFlags are the flags of gdn rollback.
@@ -38,12 +39,13 @@ changes. The undone edits stay saved, and gdn plan marks them as disruptive. Wit
 configuration of each zone that changes is reset too, including its unpublished edits. Later dynamic
 updates and renewals stay, and the result is then a new version.
 
-With --safe, nodes first replay recent traffic against the rollback. The command refuses each harmful
-effect that --accept does not name, and otherwise waits until the nodes serve the result.
+Nodes first replay recent traffic against the rollback. The command refuses each harmful effect that
+--accept does not name, and otherwise waits until the nodes serve the result. With --safe=false,
+--accept-disruption or --emergency, it does neither.
 
 With --zone, only the named zones change, and the result is published as a new version. Without
-VERSION, each returns to the content that it had before its last change. With --wait, it waits for
-its turn if a rollout is in progress.
+VERSION, each returns to the content that it had before its last change. If the command waits for
+the nodes, it also waits for its turn behind a rollout in progress.
 
 If a pipeline, automatic publishing or several authors made the live version, the command needs a
 VERSION or --zone.
@@ -54,13 +56,17 @@ last two minutes; repeat the command to go further back.
 
 With --dry-run, the command prints and validates the plan without publishing, like gdn apply --dry-run.` + rolloutHelp,
 		Example: `  gdn rollback --dry-run
-  gdn rollback -m "the new rules block the shop" --safe
-  gdn rollback --zone example.com --discard --safe
-  gdn rollback v42 --safe`,
+  gdn rollback -m "the new rules block the shop"
+  gdn rollback --zone example.com --discard
+  gdn rollback v42`,
 		Args: cmdutil.Args(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if f.Rollout, err = f.how.Options(cmd); err != nil {
 				return err
+			}
+			// Blanket consent leaves replay nothing to decide.
+			if !cmd.Flags().Changed("safe") && (f.AcceptDisruption || f.Emergency || f.how.acceptImpact) {
+				f.Safe = false
 			}
 			f.Safe = f.Safe || len(f.accept) > 0
 			if f.Safe && !cmd.Flags().Changed("wait") {
@@ -87,7 +93,7 @@ With --dry-run, the command prints and validates the plan without publishing, li
 	})
 	flags := cmd.Flags()
 	flags.StringVarP(&f.Message, "message", "m", "", "`TEXT` to record in the audit log as the reason")
-	flags.BoolVar(&f.Safe, "safe", false, "check the rollback against real traffic, and wait")
+	flags.BoolVar(&f.Safe, "safe", true, "check the rollback against real traffic, and wait")
 	AcceptFlag(cmd, &f.accept, AcceptHelp+", and implies --safe")
 	flags.BoolVar(&f.AcceptDisruption, "accept-disruption", false, "roll back even if that can interrupt traffic")
 	flags.BoolVar(&f.DryRun, "dry-run", false, "print and validate the plan without publishing")
@@ -120,9 +126,6 @@ func (a *Publisher) rollback(ctx context.Context, c *client.Client, f rollbackFl
 		if err := a.previewChange(target.Plan, f.accept, f.DryRun); err != nil {
 			return err
 		}
-		if refused {
-			a.Printf("Pass --safe to apply this.\n")
-		}
 		if d := target.Discarded; d != nil && len(d.Zones) > 0 {
 			a.Printf("\nEdits to the saved configuration:\n")
 			a.printEdits(d)
@@ -139,19 +142,10 @@ func (a *Publisher) rollback(ctx context.Context, c *client.Client, f rollbackFl
 		}
 		return nil
 	case refused:
-		return cmdutil.Hint(errors.New("this rollback can interrupt traffic; nothing was activated"), "%s", a.disruptiveHint(target.Plan, nil))
-	}
-	var doubts []doubt
-	if hasWarning(target, "restores_undone") && !f.Emergency {
-		doubts = []doubt{{"This restores a change that was undone.", "Bring the undone change back?", errUndoStays}}
-	}
-	if !f.Safe {
-		if _, err := a.consentTo(ctx, "rollback", nil, nil, doubts...); err != nil {
-			return err
-		}
+		return cmdutil.Hint(errors.New("this rollback can interrupt traffic; nothing was activated"), "%s", a.rollbackHint(target.Plan))
 	}
 	if f.Safe {
-		if err := a.consentToRollback(ctx, target, &f, doubts); err != nil {
+		if err := a.consentToRollback(ctx, target, &f); err != nil {
 			return err
 		}
 	}
@@ -188,9 +182,17 @@ func (a *Publisher) rollback(ctx context.Context, c *client.Client, f rollbackFl
 	return err
 }
 
+// rollbackHint is the advice for a disruptive rollback whose flags have turned replay off.
+func (a *Publisher) rollbackHint(plan *client.Plan) string {
+	if beyondReplay(plan) {
+		return a.disruptiveHint(plan, nil)
+	}
+	return remedy.CheckFirst.Run(a.CommandWith(nil, []string{"safe", "accept-impact"}))
+}
+
 // consentToRollback completes the consent of a safe rollback whose dry run returned target.
-func (a *Publisher) consentToRollback(ctx context.Context, target *client.RollbackResult, f *rollbackFlags, doubts []doubt) error {
-	accepted, err := a.consentTo(ctx, "rollback", harmOf(target.Plan), f.accept, doubts...)
+func (a *Publisher) consentToRollback(ctx context.Context, target *client.RollbackResult, f *rollbackFlags) error {
+	accepted, err := a.consentTo(ctx, "rollback", harmOf(target.Plan), f.accept)
 	if err != nil && a.JSON {
 		return cmp.Or(a.PrintJSON(target), err)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -12,8 +13,10 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
+	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/protocol/evidence"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
 )
 
 // undoFlags are the flags of gdn undo.
@@ -27,13 +30,16 @@ func (a *Publisher) UndoCommand() *cobra.Command {
 	var f undoFlags
 	cmd := a.JSONFlag(&cobra.Command{
 		Use:   "undo [CHANGE]",
-		Short: "Undo your last change, or the named one, and leave the others alone",
-		Long: `Undo your last change, or the named one, and leave all other changes alone.
+		Short: "Undo one change, and leave the others alone",
+		Long: `Undo one change, and leave all other changes alone.
 
 The command cancels a waiting change, ends a trial, or reverts a published change in the live and the
 saved zones. It prints the change and the edits, and waits until the nodes serve the result. A revert
-is a change too, so running gdn undo twice restores the original change. Without CHANGE, it looks past
-the renewals of uploaded certificates.
+is a change too, and can be undone in turn.
+
+Without CHANGE, it selects your last change, looking past the renewals of uploaded certificates. If
+that is unfinished, it stops it. If it is live, it prints its edits. A terminal then asks, and a script
+fails with the command that undoes it.
 
 The undo of a change from the last 24 hours usually reaches every working node at once, without a trial.
 That of an older change, an undo or a rollback is an ordinary safe change.
@@ -42,16 +48,15 @@ CHANGE is printed after each publication, and gdn history --zone ZONE lists it. 
 change, or a unique prefix. An operator can also name a version as v12, or a rollback from v12 to v10
 as v12-v10.
 
-Nodes first replay recent traffic against a revert, and connect to the origins that it restores. Each
-harmful effect needs --accept, or your answer on a terminal. Without CHANGE, a terminal also asks if
-your last change is not the newest. If a later change has edited the same field, rule or record, the
-error names it, and offers to undo the rest.
+Nodes first replay recent traffic against a revert, and request / from the origins that it restores.
+Each harmful effect needs --accept, or your answer on a terminal. If a later change has edited the same
+field, rule or record, the error names it, and offers to undo the rest.
 
 If there is nothing to undo, the command says why and exits with 0. Otherwise its exit codes are those
 of gdn change wait for the revert. Without --timeout or --json, it waits only two seconds for nodes
 that did not respond to the replay either, and then counts them.`,
 		Example: `  gdn undo
-  gdn undo --dry-run
+  gdn undo 3f9a2c1b-77d0 --dry-run
   gdn undo v12 -m "the new rules block the shop"`,
 		Args: func(cmd *cobra.Command, given []string) error {
 			// An unset shell variable must not select the last change.
@@ -87,9 +92,10 @@ func (a *Publisher) undo(ctx context.Context, c *client.Client, f undoFlags) err
 	if err != nil {
 		return explainUndo(err)
 	}
+	unnamed := f.Change == "" && preview.Action == client.UndoRevert
 	if !a.JSON {
 		shown := f
-		shown.DryRun = f.DryRun || partial != nil // the question needs the whole plan
+		shown.DryRun = f.DryRun || partial != nil || unnamed // the question needs the whole plan
 		if err := a.printUndoPlan(ctx, c, preview, shown); err != nil {
 			return err
 		}
@@ -97,18 +103,22 @@ func (a *Publisher) undo(ctx context.Context, c *client.Client, f undoFlags) err
 	if f.DryRun || preview.Action == client.UndoNothing {
 		return a.printNotUndone(preview)
 	}
-	var doubts []doubt
 	if f.Change == "" {
-		doubts = slices.Concat(doubtOfReversal(preview.Target), a.doubtOfOlder(ctx, c, preview))
 		// The caller's last change can be another one by the time that a hint's command is run.
 		f.Change = preview.Target.ID
 		a.ImpliedArgs = []string{shortid.Of(f.Change)}
 	}
 	needed := neededConsent(cmp.Or(preview.Plan, new(client.Plan)), false)
 	if partial != nil {
-		f.Accept, err = a.ConsentInstead(ctx, partial, append(partial.Effects[:1:1], needed...), f.Accept, doubts...)
-	} else {
-		f.Accept, err = a.consentTo(ctx, "undo", needed, f.Accept, doubts...)
+		needed = append(partial.Effects[:1:1], needed...)
+	}
+	switch {
+	case unnamed:
+		f.Accept, err = a.confirmTarget(ctx, preview, needed, f.Accept)
+	case partial != nil:
+		f.Accept, err = a.ConsentInstead(ctx, partial, needed, f.Accept)
+	default:
+		f.Accept, err = a.consentTo(ctx, "undo", needed, f.Accept)
 	}
 	if err != nil {
 		return err
@@ -160,16 +170,25 @@ func (a *Publisher) previewUndo(ctx context.Context, c *client.Client, f undoFla
 	return preview, conflict, err
 }
 
-var errUndoStays = errors.New("the earlier undo stays; nothing was changed")
-
-// doubtOfReversal returns a doubt if an undo without an argument reverses an earlier undo. Responders may
-// share an account, and each may think that they are the first.
-func doubtOfReversal(target *client.Change) []doubt {
-	if target.Reverts == "" {
-		return nil
+// confirmTarget is consentTo for the revert of a change that the user has not named. The control plane
+// refuses that, so the command sends the ID only after a person has agreed to the printed edits.
+func (a *Publisher) confirmTarget(ctx context.Context, preview *client.UndoResult, needed []client.ImpactEffect, accepted []string) ([]string, error) {
+	if a.JSON { // nothing has shown the edits yet
+		if err := a.PrintJSON(preview); err != nil {
+			return nil, err
+		}
 	}
-	fact := fmt.Sprintf("This account's last change is already an undo, of %s.", shortid.Of(target.Reverts))
-	return []doubt{{fact, "Reverse that undo?", errUndoStays}}
+	refusal := &client.Error{
+		Status: http.StatusConflict, Code: change.CodeTarget,
+		Detail: fmt.Sprintf("An undo must name a change that is live, and your last one is %s; nothing was changed.", shortid.Of(preview.Target.ID)),
+	}
+	if len(unaccepted(needed, accepted)) > 0 { // one question, or one command, covers both
+		return a.ConsentInstead(ctx, refusal, needed, accepted)
+	}
+	if a.Prompter(ctx)("\nUndo this change?") {
+		return accepted, nil
+	}
+	return nil, cmdutil.Hint(refusal, "%s", a.Repeat(remedy.UndoThis, nil, nil))
 }
 
 // printUndoPlan prints the change that a dry run has selected, and what undoes it.
