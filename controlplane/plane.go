@@ -66,6 +66,7 @@ import (
 	"github.com/guardyn-edge/guardyn/protocol/archive"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/ruletest"
 )
 
 // Defaults of Config.
@@ -90,6 +91,8 @@ type Config struct {
 	AllowedOrigins  []netip.Prefix
 	SecretRecipient string // the age recipient of the fleet's TLS private keys, if any
 	ACMEDirectory   string // the URL of the CA that issues managed certificates, if any
+	// SimulateStrangers, if set, finds the new sites that escape the rules of the site whose origin they share.
+	SimulateStrangers ruletest.StrangerTest
 	// NameServers is the default of the cluster setting name_servers.
 	NameServers []string
 	// Internet may be zero. No delegation or DS record can then be checked.
@@ -228,6 +231,7 @@ func New(cfg Config) (*Plane, error) {
 	p.fleet.Problems.AddSource(p.observer.Problems)
 	p.rollout.Previews.UsePredictor(p.observer)
 	p.rollout.Previews.UseTargetResolver(p.observer)
+	p.rollout.Previews.UseStrangerTest(cfg.SimulateStrangers)
 	builder.UseSignedZones(p.authority.Keeper)
 	p.names = edit.NewNames(db.Names, p.access, p.edit.Zones, p.fleet.Grants)
 

@@ -59,7 +59,6 @@ type EditResult struct {
 	Site          *SavedSite `json:"site,omitzero" doc:"The site with the edit."`
 	Access        string     `json:"access,omitempty" doc:"Who can reach the site, if it is new."`
 	Warnings      []Problem  `json:"warnings,omitempty" doc:"What will not work on the site."`
-	Doubts        []Problem  `json:"doubts,omitempty" doc:"The warnings that the edit of a dry run introduces, and that a person should confirm: stranger_admitted, rule_never_matches or php_root_public. They refuse nothing."`
 	IfUnpublished string     `json:"if_unpublished,omitempty" doc:"The protections that live pages lack unless the edit of a dry run is published."`
 
 	Revocable *Change `json:"revocable,omitzero" doc:"If the edit is live already, a change of the same site, record set or object that a bake may still roll back."`

@@ -48,7 +48,7 @@ func (h *Handler) publishEdit(c *call, in client.Edit) (*client.EditResult, erro
 		Change: c.submitted(res.ChangeResult), Plan: dryRunOf(res.ChangeResult), Refusal: reasonOf(res.Refusal),
 		Zone: res.Zone.String(), NewZone: res.NewZone, BaseVersion: res.Base,
 		Site: res.Site, Access: res.Access(h.strangerTestFor(c.principal)), IfUnpublished: res.IfUnpublished,
-		Warnings: problemsOf(res.Warnings), Doubts: problemsOf(res.Doubts),
+		Warnings:  problemsOf(res.Warnings),
 		Revocable: changeOf(res.Revocable),
 	}
 	if res.Refusal != nil {

@@ -96,7 +96,14 @@ type Preview struct {
 
 // Sides returns what nodes serve and what would replace it.
 func (pre *Preview) Sides() rollout.Sides {
-	return rollout.Sides{Live: pre.Baseline(), Next: pre.Snap, Saved: pre.savedZone, Urgent: pre.urgent, TooLarge: pre.tooLarge}
+	sides := rollout.Sides{Live: pre.Baseline(), Next: pre.Snap, Saved: pre.savedZone, Urgent: pre.urgent, TooLarge: pre.tooLarge}
+	if pre.Plan != nil { // an outline has none
+		sides.Warnings = pre.Plan.Warnings
+	}
+	if pre.Repairs || pre.Recovering() {
+		sides.Restores = func(zone.ID) bool { return true }
+	}
+	return sides
 }
 
 // BeyondReplay reports whether the zones are disruptive in a way that no traffic can show, so that

@@ -273,8 +273,7 @@ func (r *Reviewer) PlanImpact(ctx context.Context, p model.Principal, req PlanRe
 	if err != nil {
 		return report, err
 	}
-	change := rollout.Sides{Live: report.sides.Live, Next: report.sides.Next, Saved: report.sides.Saved}
-	if report.Impact, err = r.previews.ReplayFor(ctx, p, change, report.Plan); err != nil {
+	if report.Impact, err = r.previews.ReplayFor(ctx, p, *report.sides, report.Plan); err != nil {
 		return PlanReport{}, err
 	}
 	return report, nil

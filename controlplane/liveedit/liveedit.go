@@ -64,8 +64,6 @@ type Result struct {
 	// Site is the edited site, unless it is removed.
 	Site     *site.Saved
 	Warnings []model.Problem
-	// Doubts holds the new warnings of a dry run that a person should confirm. They refuse nothing.
-	Doubts []model.Problem
 	// IfUnpublished names the protections of live pages that are missing unless the edit goes live.
 	IfUnpublished string
 	// Refusal says why the change of a dry run would be refused. Consent helps only if it has effects.
@@ -203,7 +201,6 @@ func (r *run) preview(ctx context.Context, content change.ZoneContent, terms pub
 			res.Refusal = &change.Reason{Code: w.Code, Message: w.Message, Cause: w.Cause}
 		}
 	}
-	res.Doubts = r.doubts()
 	at := slices.IndexFunc(res.Plan.Zones, func(z snapshot.ZoneChange) bool { return z.ID == r.zone.Row.ID })
 	if at >= 0 && model.ScopeAllows(r.p.Scope, model.TokenRead) {
 		after = new(*after)

@@ -204,7 +204,7 @@ func (d *draft) warnOfUncompared() {
 	}
 }
 
-// codeMayOpen is the code of a warning that, unlike change.CodeExposure, refuses nothing.
+// codeMayOpen is the code of an effect or warning that, unlike change.CodeExposure, leaves the choice to the author.
 const codeMayOpen = "may_open"
 
 func (d *draft) warnOfExposure(z snapshot.ZoneChange, message string) {

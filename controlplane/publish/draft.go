@@ -77,5 +77,12 @@ func (d *draft) Sides() rollout.Sides {
 	canWait := func(c *change.Change) bool { return !c.IsUndo() && !isUpdate(c) }
 	noneCanWait := len(d.changes) > 0 && !slices.ContainsFunc(d.changes, canWait)
 	sides.NoLookups = d.rollback || noneCanWait
+
+	if sides.Restores == nil {
+		sides.Restores = func(id zone.ID) bool {
+			undoesZone := func(c *change.Change) bool { return c.IsUndo() && c.Touches(id) }
+			return d.rollback || slices.ContainsFunc(d.changes, undoesZone)
+		}
+	}
 	return sides
 }

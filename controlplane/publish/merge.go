@@ -158,7 +158,7 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 		if c.ChecksDrafts {
 			return m.runAlone(ctx, mg, &z.Zone, c, content)
 		}
-		return runChangeSet(&z.Zone, content)
+		return m.runProtected(ctx, &z.Zone, c, content)
 	case !isRevert && !awaited(c) && mg.Unloaded(ref.ID) == nil && z.Discarded(content.Edits):
 		return change.Because(change.CodeConflict, "an edit of zone %s was discarded while the change was waiting; its other edits are still saved", ref.Name)
 	}

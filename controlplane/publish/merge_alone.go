@@ -3,7 +3,6 @@ package publish
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/controlplane/build"
@@ -22,7 +21,7 @@ import (
 // For example, Ann saves a rule that admits only the office to hr.example.com. Bob then adds that site
 // alone. The two edits share no item, but the site would be public until Ann publishes her rule.
 //
-// The checks run in the dry run, and again at the change's turn. Leftovers of rollbacks refuse nothing.
+// The checks run in the dry run, and again at the change's turn.
 
 // runAlone is like change.Zone.RunOps, with those checks.
 func (m *merger) runAlone(ctx context.Context, mg *merged, z *change.Zone, c *change.Change, content *change.ZoneContent) error {
@@ -93,23 +92,51 @@ func RunBesideDrafts(z *change.Zone, content *change.ZoneContent, editors map[st
 	if err := z.RunAccepted(content); err != nil {
 		return err
 	}
-	drafts, leftovers, err := z.Unpublished()
-	if err != nil || len(drafts)+len(leftovers) == 0 {
+	leftovers, err := rest.find(z)
+	if err != nil || len(rest.drafts)+len(leftovers) == 0 {
 		return err
 	}
-	intended, err := change.ItemsOf(z.Saved).With(change.Inverse(leftovers))
-	if err != nil {
-		return err
-	}
-	rest.next = z.Live.Served()
-	rest.saved = intended.Served()
-	rest.drafts = drafts
-	if len(drafts) > 0 {
+
+	if len(rest.drafts) > 0 {
 		if why := rest.whyNeeded(content); why != nil {
 			return why
 		}
 	}
-	return rest.keepProtected(z, content, leftovers)
+	if err := rest.keepProtected(z, content, leftovers); err != nil || len(leftovers) == 0 {
+		return err
+	}
+	return rest.checkRolledBack(z)
+}
+
+// find completes l from the zone on which the operations have run, and returns the leftovers of rollbacks.
+func (l *leftBehind) find(z *change.Zone) (leftovers []change.Edit, err error) {
+	l.drafts, leftovers, err = z.Unpublished()
+	if err != nil || len(l.drafts)+len(leftovers) == 0 {
+		return nil, err
+	}
+	intended, err := change.ItemsOf(z.Saved).With(change.Inverse(leftovers))
+	if err != nil {
+		return nil, err
+	}
+	l.next = z.Live.Served()
+	l.saved = intended.Served()
+	return leftovers, nil
+}
+
+// whyUnprotected returns the refusal for the protections of the drafts that content goes live without, or nil.
+func (l leftBehind) whyUnprotected(content *change.ZoneContent) *change.Reason {
+	exposed, needed := build.UnprotectedPart(l.saved, l.live, l.next)
+	if needed == nil { // no single item provides the protection
+		needed = l.draftedItems()
+	}
+	return l.whyExposed(content, exposed, needed)
+}
+
+func (l leftBehind) draftedItems() (all []change.Item) {
+	for _, e := range l.drafts {
+		all = append(all, e.Item)
+	}
+	return all
 }
 
 func servedOrNil(z *zone.Zone) *zone.Zone {
@@ -132,19 +159,11 @@ type leftBehind struct {
 // whyNeeded returns why the operations of content cannot go live without the drafts, or nil.
 func (l leftBehind) whyNeeded(content *change.ZoneContent) *change.Reason {
 	conflicts := conflictsOf(l.drafts, content)
-	var all []change.Item
-	for _, e := range l.drafts {
-		all = append(all, e.Item)
-	}
 	if l.live == nil {
-		return change.Because(change.CodeUnpublished, "zone %s is not published yet, and would go live without %s", l.next.Name, l.describe(all))
+		return change.Because(change.CodeUnpublished, "zone %s is not published yet, and would go live without %s", l.next.Name, l.describe(l.draftedItems()))
 	}
 	if conflicts == nil {
-		exposed, needed := build.UnprotectedPart(l.saved, l.live, l.next)
-		if needed == nil { // no single item provides the protection
-			needed = all
-		}
-		return l.whyExposed(content, exposed, needed)
+		return l.whyUnprotected(content)
 	}
 	// The way out of a conflict is a discard, which must not take the password from a new origin.
 	if why := l.whyExposed(content, exposure.Returned(l.saved, l.live, l.next), conflicts); why != nil {
@@ -228,16 +247,7 @@ func (l leftBehind) whyExposed(content *change.ZoneContent, exposed exposure.Fin
 	if !l.mayBeRepair(content, needed) {
 		return change.WithFix(why, "have its editor publish that protection first, or discard it if no page needs it")
 	}
-	hosts := exposed.Hosts()
-	effect := evidence.ImpactEffect{
-		Kind: evidence.KindExposure, Zone: l.next.Name.String(), Name: l.next.Name.String(), Harmful: true,
-		Before: "the new backend's pages", After: "as open as the live ones, without " + exposed.Names() + ", which is only saved",
-	}
-	if len(hosts) == 1 {
-		effect.Name = hosts[0].String()
-	}
-	effect.ID = evidence.EffectID(effect.Kind, effect.Before, fmt.Sprint(hosts, exposed.Clauses()))
-	effect.Accept = effect.ID
+	effect := l.effectOf(exposed, "as open as the live ones, without "+exposed.Names()+", which is only saved")
 	if evidence.Accepts(l.accepted, &effect) {
 		return nil
 	}

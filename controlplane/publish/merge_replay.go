@@ -27,8 +27,11 @@ func (mg *merged) planned() map[*change.Change][]snapshot.ZoneChange {
 // the changes with harmful effects that they do not accept.
 func (m *merger) replay(ctx context.Context, method *rollout.Method, mg *merged) (verdicts, error) {
 	needsReplay := func(c *change.Change) bool { return harmCode(method, termsOf(c, nil, nil)) != "" }
-	if mg.Live == nil || !slices.ContainsFunc(mg.changes, needsReplay) {
+	if !slices.ContainsFunc(mg.changes, needsReplay) {
 		return nil, nil
+	}
+	if mg.Live == nil {
+		return m.checkFirst(ctx, method, mg)
 	}
 	if mg.changes[0].Logged { // so are all others, and nodes already serve them
 		for _, c := range mg.changes {
@@ -78,6 +81,22 @@ func (m *merger) replay(ctx context.Context, method *rollout.Method, mg *merged)
 		mg.halve(left)
 	default:
 		left[first] = gap.asReason(&mg.draft, first)
+	}
+	return left, nil
+}
+
+// checkFirst is replay for the first version. Nodes have nothing to compare it with, so it has only the
+// effects that the control plane finds.
+func (m *merger) checkFirst(ctx context.Context, method *rollout.Method, mg *merged) (verdicts, error) {
+	if err := m.pipeline.replay(ctx, &mg.draft, false); err != nil {
+		return nil, err
+	}
+	left := verdicts{}
+	for c, zones := range mg.planned() {
+		harm := mg.harmOf(c, rollout.EffectsOf(mg.impact.Effects, zones))
+		if why := admitEffects(method, termsOf(c, nil, zones), harm); why != nil && !mg.sharesZone(left, c) {
+			left[c] = why.asReason(&mg.draft, c)
+		}
 	}
 	return left, nil
 }

@@ -124,8 +124,11 @@ func harmReason(code string, effects []evidence.ImpactEffect) *change.Reason {
 		more = fmt.Sprintf(", and %d more", len(effects)-1)
 	}
 	lead := evidence.PredictsHarm
-	if effects[0].Cause == evidence.CauseUndo {
+	switch effects[0].Cause {
+	case evidence.CauseUndo:
 		lead = "the undo needs consent"
+	case evidence.CauseEdit:
+		lead = "the change needs consent"
 	}
 	why := change.Because(code, "%s: %s: %s%s", lead, effects[0].Name, effects[0].Change(), more)
 	why.Effects = effects

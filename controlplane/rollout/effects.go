@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/problem"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Sides holds the live snapshot, which may be nil, and the one that would replace it.
@@ -24,7 +25,38 @@ type Sides struct {
 	TooLarge bool
 	// NoLookups means that the change must not wait for the lookups of its records' targets.
 	NoLookups bool
-	list      string // see seal.Preview
+	// Restores, if set, reports whether a zone returns to earlier content, as in an undo or a recovery.
+	// The mistakes that it had then need no consent.
+	Restores func(zone.ID) bool
+	// Warnings holds what validation has found in Next.
+	Warnings []snapshot.Problem
+	list     string // see seal.Preview
+}
+
+func (s Sides) restores(id zone.ID) bool { return s.Restores != nil && s.Restores(id) }
+
+func (s Sides) hasWarning(id zone.ID, codes ...string) bool {
+	return slices.ContainsFunc(s.Warnings, func(w snapshot.Problem) bool { return w.ID == id && slices.Contains(codes, w.Code) })
+}
+
+// listedEffects is how many effects of one kind are reported singly for a zone.
+const listedEffects = 20
+
+// firstEffects replaces the effects of a zone that exceed the limit with one for them all, which is like
+// the first of those. describe returns its text.
+func firstEffects(all []evidence.ImpactEffect, describe func(more int) (before, after string)) []evidence.ImpactEffect {
+	if len(all) <= listedEffects+1 {
+		return all
+	}
+	var ids []string
+	for _, e := range all[listedEffects:] {
+		ids = append(ids, e.ID)
+	}
+
+	id, first := evidence.EffectID(ids...), all[listedEffects]
+	rest := evidence.ImpactEffect{ID: id, Accept: id, Kind: first.Kind, Cause: first.Cause, Harmful: true, Zone: first.Zone, Name: first.Zone}
+	rest.Before, rest.After = describe(len(ids))
+	return append(all[:listedEffects], rest)
 }
 
 // EffectsOf returns the effects of changing the given zones, harmful ones first.
@@ -102,7 +134,7 @@ func MarkHarm(plan *snapshot.Plan, effects []evidence.ImpactEffect) {
 		if own := Unaccepted(EffectsOf(effects, plan.Zones[i:i+1]), nil); len(own) > 0 {
 			z.Disruptive, plan.Disruptive = true, true
 			text := "replay predicts " + plural.Count(len(own), "harmful effect")
-			if own[0].Cause == evidence.CauseUndo {
+			if !evidence.IsReplayed(own[0]) {
 				text = "needs consent to " + plural.Count(len(own), "possible effect")
 			}
 			z.Lines = append(z.Lines, snapshot.Line{Kind: "traffic", Text: text, Disruptive: true})

@@ -21,6 +21,7 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone/feature"
+	"github.com/guardyn-edge/guardyn/zone/ruletest"
 )
 
 // Limits on previews.
@@ -49,6 +50,7 @@ type Previews struct {
 	refused   refused.Memory
 	predictor Predictor
 	targets   TargetResolver
+	strangers ruletest.StrangerTest // may be nil
 	advise    func(variable, value string) string
 
 	open       watch.Value[[]Observation] // never nil
@@ -209,7 +211,7 @@ func (s *Previews) ReplayIfPossible(ctx context.Context, change Sides) (*Impact,
 // replayNow sends the difference between two snapshots to the nodes and merges their results.
 func (s *Previews) replayNow(ctx context.Context, change Sides) (*Impact, error) {
 	if change.Live == nil {
-		return s.withRefusals(ctx, change, withUntested(change, new(Impact)))
+		return s.withRefusals(ctx, change, s.withMistakes(change, withUntested(change, new(Impact))))
 	}
 	if change.Live.ContentHash() == change.Next.ContentHash() {
 		return new(Impact), nil
@@ -243,7 +245,7 @@ func (s *Previews) complete(ctx context.Context, change Sides, impact *Impact) (
 		impact, err = s.refused.Complete(ctx, change.Live, change.Next, change.Saved, impact)
 	}
 	if err == nil {
-		impact, err = s.withRefusals(ctx, change, withUntested(change, impact))
+		impact, err = s.withRefusals(ctx, change, s.withMistakes(change, withUntested(change, impact)))
 	}
 	if err != nil {
 		return impact, err

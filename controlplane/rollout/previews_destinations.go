@@ -99,7 +99,13 @@ func (s *Previews) checkDestinations(ctx context.Context, change Sides, impact *
 		return nil, err
 	}
 	live, next := hostedIn(change.Live), hostedIn(change.Next)
-	diverted := diversions{live: live, next: next, nodes: addresses}.effects(edited)
+	finder := diversions{live: live, next: next, nodes: addresses}
+	diverted := finder.effects(edited)
+	for _, z := range edited {
+		if !change.restores(z.ID) {
+			diverted = append(diverted, finder.lostSenders(next[z.Name])...)
+		}
+	}
 
 	targets := targetCheck{live: live, next: next}
 	targets.collect(edited)

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -10,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/balancer"
+	"github.com/guardyn-edge/guardyn/zone/mailpolicy"
 	"github.com/guardyn-edge/guardyn/zone/zonelookup"
 )
 
@@ -17,9 +19,6 @@ import (
 // "@ MX 0 @". A site on the apex sends the visitors of www to nodes that return 404, and the mail to nodes
 // without a mail server. Nodes must not simply serve www, because a password or rule that names the apex
 // would not apply to it. So each such name needs consent.
-
-// listedDiversions is how many diverted names are reported singly for one edited zone.
-const listedDiversions = 20
 
 // diversions finds the names that a change newly leads to nodes which do not serve them.
 type diversions struct {
@@ -217,16 +216,49 @@ func (d diversions) unusedName(z hostedZone, host zone.Name) zone.Name {
 // firstDiversions sorts the effects of one zone, and replaces those beyond the limit with one for them all.
 func firstDiversions(all []evidence.ImpactEffect) []evidence.ImpactEffect {
 	slices.SortStableFunc(all, func(a, b evidence.ImpactEffect) int { return strings.Compare(a.Name, b.Name) })
-	if len(all) <= listedDiversions+1 {
-		return all
-	}
-	var ids []string
-	for _, e := range all[listedDiversions:] {
-		ids = append(ids, e.ID)
-	}
-	id := evidence.EffectID(ids...)
-	return append(all[:listedDiversions], evidence.ImpactEffect{
-		ID: id, Accept: id, Kind: evidence.KindQuery, Cause: evidence.CauseDiverted, Harmful: true, Zone: all[0].Zone, Name: all[0].Zone,
-		Before: fmt.Sprintf("the web or mail servers of %d more names", len(ids)), After: "nodes that do not serve them",
+	return firstEffects(all, func(more int) (before, after string) {
+		return fmt.Sprintf("the web or mail servers of %d more names", more), "nodes that do not serve them"
 	})
+}
+
+// lostSenders reports the names of z whose SPF policy stops covering their server, because its term "a"
+// will stand for the nodes.
+func (d diversions) lostSenders(z hostedZone) (effects []evidence.ImpactEffect) {
+	apex := z.config.Name
+	if _, existed := d.live[apex]; !existed {
+		return nil
+	}
+
+	for set := range z.Sets {
+		name := set[0].Name
+		if set[0].Type != zone.TypeTXT || !d.next.destinationOf(name).isProxied() || !d.ledElsewhere(name) {
+			continue
+		}
+		var addresses []netip.Addr
+		for _, r := range d.live.destinationOf(name).records {
+			address, _ := netip.ParseAddr(r.Content) // they are all address records
+			addresses = append(addresses, address)
+		}
+
+		repair := evidence.RepairRecords{Name: name.In(apex), Type: zone.TypeTXT.String()}
+		isLost := false
+		for _, r := range set {
+			repaired := mailpolicy.WithOwnAddresses(r, addresses)
+			isLost = isLost || repaired != ""
+			repair.Contents = append(repair.Contents, cmp.Or(repaired, r.Content))
+		}
+		if !isLost {
+			continue
+		}
+
+		id := evidence.EffectID(evidence.CodeSenderLost, name.String(), fmt.Sprint(addresses))
+		effects = append(effects, evidence.ImpactEffect{
+			ID: id, Accept: id, Kind: evidence.KindQuery, Cause: evidence.CauseDiverted, Code: evidence.CodeSenderLost, Harmful: true,
+			Zone: apex.String(), Name: name.String(), Type: repair.Type,
+			Before: "mail from " + addresses[0].String(),
+			After:  `not authorised, because "a" in the SPF policy will stand for the nodes; add the address to that policy`,
+			Repair: &evidence.EffectRepair{Records: []evidence.RepairRecords{repair}, TTL: set[0].EffectiveTTL()},
+		})
+	}
+	return firstDiversions(effects)
 }

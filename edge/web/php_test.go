@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/health"
 	"github.com/guardyn-edge/guardyn/edge/http/originclient/origintest"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
 	"github.com/guardyn-edge/guardyn/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/protocol/problem"
@@ -154,7 +155,7 @@ func TestAdviceNamesEveryHtaccessThatAnEntryOverrides(t *testing.T) {
 		}
 		z := &edge.Zone{Config: phpZone("unix:"+root+"/s", zone.PHP{Root: root})}
 		got, err := repeater{server: n.Server}.CheckPHP(z, &zone.PHP{Root: root, Static: []string{entry}})
-		if err != nil || !slices.Equal(got, want) {
+		if err != nil || !slices.EqualFunc(got, want, func(m traffic.Mistake, text string) bool { return m.Text == text }) {
 			t.Errorf("the entry %s gets %q and %v, want %q", entry, got, err, want)
 		}
 	}

@@ -134,8 +134,8 @@ type ImpactEffect struct {
 	// Cause identifies the responsible rule or name within the zone. If the effect is accepted, the
 	// trial ignores changed decisions with this cause.
 	Cause string `json:"cause,omitempty"`
-	// Code identifies a warning that programs act on. It is not part of the ID.
-	Code string `json:"code,omitempty" doc:"stranger_admitted if the warning is about an authentication service that newly admits a stranger. Older nodes omit it."`
+	// Code identifies an effect or warning that programs act on.
+	Code string `json:"code,omitempty" doc:"Says which check has found it, such as stranger_admitted. Most predictions from traffic have none."`
 	// Harmful means that requests or queries that succeed now would fail after the change.
 	Harmful bool `json:"harmful"`
 	// Samples counts the affected samples, and Volume estimates the traffic that they stand for.

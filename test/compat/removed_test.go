@@ -28,14 +28,14 @@ func withoutRemovedFlags(line string) string {
 }
 
 // removedFields matches items of flattenAPI.
-var removedFields = regexp.MustCompile(`/v1/cluster/settings .* on_bake_harm\b|/v1/node/update .* more\b| query site\b| scope properties site\b| front_pages\b`)
+var removedFields = regexp.MustCompile(`/v1/cluster/settings .* on_bake_harm\b|/v1/node/update .* more\b| query site\b| scope properties site\b| front_pages\b|/v1/edits .* doubts\b`)
 
 // removedDeclarations has names in declarations.txt.
 var removedDeclarations = []string{
-	"on_bake_harm", "on_bake_harm_invalid", "more", "edit_left_out", "site", "front_pages", "reopens", "causes",
+	"on_bake_harm", "on_bake_harm_invalid", "more", "edit_left_out", "site", "front_pages", "reopens", "causes", "doubts",
 	"history_unsupported", "rollout_unavailable", "store_unsupported", "sync_unsupported",
 }
 
 // removedNames matches names of the Go API.
-var removedNames = regexp.MustCompile(`^(api/client\.ClusterSettings(Edit)?\.OnBakeHarm|api/client\.Scope\.Site|` +
+var removedNames = regexp.MustCompile(`^(api/client\.ClusterSettings(Edit)?\.OnBakeHarm|api/client\.Scope\.Site|api/client\.EditResult\.Doubts|` +
 	`.*/evidence\.NodeEvidence\.FrontPages|seal\.Opener\.Sealer|node\.(\(\*)?Agent\)?\.ForbidDowngrade):`)

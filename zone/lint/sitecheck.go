@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -39,12 +40,24 @@ func IsSiteCode(code string) bool {
 const LargestBufferedBody zone.Size = 12 << 30
 
 // A SiteMistake is a warning about one option.
-type SiteMistake struct{ Code, Message string }
+type SiteMistake struct {
+	Code, Message string
+	// Harm is zero unless the mistake leaves a page open, or sends someone a wrong value.
+	Harm Harm
+}
+
+// Harm says what an option does in place of what its author meant.
+type Harm struct{ Subject, Result string }
 
 // SiteMistakes returns those that now has and was lacks. was is zero for a new site.
 func SiteMistakes(was, now zone.LoadBalancer) []SiteMistake {
 	known := all(was)
-	return slices.DeleteFunc(all(now), func(m SiteMistake) bool { return slices.Contains(known, m) })
+	return slices.DeleteFunc(all(now), func(m SiteMistake) bool { return slices.ContainsFunc(known, m.isLike) })
+}
+
+// isLike ignores the details of a harmful mistake, such as the status of a refusal.
+func (m SiteMistake) isLike(other SiteMistake) bool {
+	return m == other || (m.Harm != Harm{} && m.Harm == other.Harm)
 }
 
 type mistakes []SiteMistake
@@ -54,15 +67,18 @@ func (m *mistakes) add(code, prefix, format string, args ...any) {
 	if prefix != "" {
 		message = prefix + ": " + message
 	}
-	*m = append(*m, SiteMistake{code, message})
+	*m = append(*m, SiteMistake{Code: code, Message: message})
 }
+
+// harms sets the Harm of the last mistake.
+func (m mistakes) harms(subject, result string) { m[len(m)-1].Harm = Harm{subject, result} }
 
 func all(b zone.LoadBalancer) mistakes {
 	var found mistakes
 	found.options("", zone.PathOptions{Auth: b.Auth, Headers: b.Headers, Redirect: b.Redirect})
 	found.bodyLimit("", b.BodyLimit, b.Buffer)
 	for _, prefix := range slices.Sorted(maps.Keys(b.Paths)) {
-		found.prefix(prefix)
+		found.prefix(prefix, b.Paths[prefix].Auth != nil)
 		found.options(prefix, b.Paths[prefix])
 		found.bodyLimit(prefix, b.Paths[prefix].BodyLimit, buffers(b, prefix))
 	}
@@ -75,10 +91,14 @@ func all(b zone.LoadBalancer) mistakes {
 // pathPattern matches the lists, parameters and regular expressions that other servers accept as a path.
 var pathPattern = regexp.MustCompile(`[,\s]/|/:\w|\{.*}|\[.*]|\||\$$`)
 
-func (m *mistakes) prefix(prefix string) {
-	if pathPattern.MatchString(requesttarget.DecodePath(prefix)) {
-		m.add(LiteralPath, prefix, "the path is matched literally, not as a list or pattern, so its options and protection "+
-			"cover no other path; repeat --path and its options for each prefix")
+func (m *mistakes) prefix(prefix string, hasAuth bool) {
+	if !pathPattern.MatchString(requesttarget.DecodePath(prefix)) {
+		return
+	}
+	m.add(LiteralPath, prefix, "the path is matched literally, not as a list or pattern, so its options and protection "+
+		"cover no other path; repeat --path and its options for each prefix")
+	if hasAuth {
+		m.harms("the protection of "+prefix, "covers only that literal path, so the pages that it names are public")
 	}
 }
 
@@ -94,10 +114,13 @@ func (m *mistakes) options(prefix string, o zone.PathOptions) {
 	m.url(prefix, "the redirect", o.Redirect)
 }
 
+const literalVariable = "has the name of a variable as plain text"
+
 func (m *mistakes) headers(prefix, side string, values map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if problem := placeholder.InHeader(values[name]); problem != "" {
 			m.add(SiteLiteralVariable, prefix, "in the %s header %s, %s", side, name, problem)
+			m.harms(fmt.Sprintf("the %s header %s of %s", side, name, cmp.Or(prefix, "the site")), literalVariable)
 		}
 	}
 }
@@ -105,6 +128,7 @@ func (m *mistakes) headers(prefix, side string, values map[string]string) {
 func (m *mistakes) url(prefix, what, value string) {
 	if problem := placeholder.InURL(value); problem != "" {
 		m.add(SiteLiteralVariable, prefix, "in %s, %s", what, problem)
+		m.harms(what+" of "+cmp.Or(prefix, "the site"), literalVariable)
 	}
 }
 
@@ -154,8 +178,14 @@ func (m *mistakes) response(exact string, r zone.FixedResponse) {
 	// A name such as /xmlrpc.php is a file, with nothing below it. One such as /.git is a directory.
 	isFile := strings.Contains(strings.TrimPrefix(path.Base(exact), "."), ".") && !strings.HasSuffix(exact, "/")
 	isFrontPage := exact == "/"
-	if r.Status >= http.StatusBadRequest && !isFile && !isFrontPage {
-		m.add(ExactRefusal, exact, "the response with status %d covers only this exact path, so %s/x stays open; "+
-			"to close everything below it, use a block rule or a password", r.Status, strings.TrimSuffix(exact, "/"))
+	if r.Status < http.StatusBadRequest || isFile || isFrontPage {
+		return
+	}
+	below := strings.TrimSuffix(exact, "/") + "/x"
+	m.add(ExactRefusal, exact, "the response with status %d covers only this exact path, so %s stays open; "+
+		"to close everything below it, use a block rule or a password", r.Status, below)
+	// Other statuses say that a page is gone or out of order, and are not meant to hide it.
+	if slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}, r.Status) {
+		m.harms("the refusal of "+exact, "covers only that exact path, so "+below+" stays open")
 	}
 }

@@ -58,7 +58,7 @@ func TestFormAsksAboutASignInThatAdmitsStrangers(t *testing.T) {
 			return s.get("/new/site").publish("site", "host", host, "origins", origin, "no_tls", "on", "https_only", "",
 				"auth.mode", "forward", "auth.forward", service+path)
 		}
-		asked := add("hr.example.com", "/health").want(200, asksFirst, "hr.example.com/ would be public")
+		asked := add("hr.example.com", "/health").want(200, asksFirst, "admits a stranger", "GET /<")
 		s.wantLive(2)
 		s.outcome(asked.submit("site", "confirm", "edit")).want(200, isLive, "Access to hr.example.com: Unknown", "!Sign-in")
 		s.get("/sites").want(200, "!Sign-in")
@@ -67,7 +67,7 @@ func TestFormAsksAboutASignInThatAdmitsStrangers(t *testing.T) {
 		hr := example + "/sites/edit?host=hr.example.com"
 		s.outcome(s.get(hr).publish("site", "auth.copy_headers", "X-User").want(303)).want(200, isLive)
 		s.get(hr).publish("site", "path.key", "/pay", "path.auth.mode", "forward", "path.auth.forward", service+"/health").
-			want(200, asksFirst, "hr.example.com/pay would be public")
+			want(200, asksFirst, "admits a stranger", "GET /pay")
 		s.outcome(add("wiki.example.com", "/verify").want(303)).want(200, isLive)
 	})
 }
@@ -81,7 +81,7 @@ func TestFormAsksOnlyAboutANewRuleThatCannotMatch(t *testing.T) {
 		s.wantLive(2)
 		s.outcome(asked.submit("rule", "confirm", "edit")).want(200, isLive)
 		s.outcome(block(`ip.src == ip("203.0.113.7")`).want(303)).want(200, isLive)
-		block(`http.path.startsWith("admin") && http.method == "POST"`).want(200, asksFirst, "<strong>Rule 3 of custom", "!<strong>Rule 1 of custom")
+		block(`http.path.startsWith("admin") && http.method == "POST"`).want(200, asksFirst, "POST&#34;` → has a test", "!admin&#34;)` → has a test")
 		s.get(newRule).publish("rule", "expression", `http.path == "old"`, "action", "log").want(303)
 	})
 }

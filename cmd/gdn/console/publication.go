@@ -29,8 +29,7 @@ import (
 // The fields of a form that publishes. The two buttons have an intent as their value.
 const (
 	buttonPublish = "publish"
-	buttonConfirm = "confirm" // also accepts fieldAccept and fieldDoubts
-	fieldDoubts   = "doubts"  // identifies the doubts that the question listed
+	buttonConfirm = "confirm" // also accepts fieldAccept
 	fieldNonce    = "nonce"   // tells a form that is sent twice from a later one with the same input
 )
 
@@ -63,7 +62,6 @@ type publication struct {
 	// These fields are set by send.
 	preview client.EditResult
 	effects []client.ImpactEffect // that need consent or a repair
-	doubts  []string              // other facts that need consent
 	change  *client.Change        // nil if the edit was live already
 }
 
@@ -161,7 +159,7 @@ func (p *publication) send(e client.Edit) error {
 	if p.preview.Plan == nil {
 		return nil
 	}
-	if p.lacksConsent() {
+	if slices.ContainsFunc(p.effects, p.isStoppedBy) {
 		return errStopped
 	}
 	e.BaseVersion = &p.preview.BaseVersion
@@ -177,7 +175,7 @@ func (p *publication) send(e client.Edit) error {
 	return p.refusal(err)
 }
 
-// dryRun finds the effects and doubts of e, or returns its refusal.
+// dryRun finds the effects of e, or returns its refusal.
 func (p *publication) dryRun(e client.Edit) error {
 	e.DryRun = true
 	result, err := p.r.api.PublishEdit(p.r.ctx, e)
@@ -196,47 +194,32 @@ func (p *publication) dryRun(e client.Edit) error {
 	needed := &consent{r: p.r, plan: result.Plan, impact: result.Plan.Impact}
 	err = needed.loadFindings()
 	p.effects = needed.effects()
-	p.doubts = doubtsAbout(result)
 	return err
 }
 
-// doubtsAbout returns the facts of a dry run that a person should confirm, although the API does
-// not ask.
-func doubtsAbout(result *client.EditResult) (doubts []string) {
-	for _, d := range result.Doubts {
-		doubts = append(doubts, Capitalize(d.Message)+".")
-	}
-	for _, w := range result.Plan.Warnings {
-		if w.Code == "may_open" {
-			doubts = append(doubts, Capitalize(cmp.Or(w.Cause, w.Message))+".")
-		}
-	}
-	for _, z := range result.Plan.Zones {
-		if z.Unverified {
-			doubts = append(doubts, "The workspace has not proved that it owns "+z.Name.String()+". Publishing gives it the name.")
-		}
-	}
-	return doubts
-}
-
-// admissions returns the warnings about admitted strangers, which name the likely causes.
-func (p *publication) admissions() []string {
+// warnings returns what the nodes and the plan say about the effects, which names the causes and fixes.
+func (p *publication) warnings() (lines []string) {
 	if p.preview.Plan == nil {
 		return nil
 	}
-	return evidence.Warnings(evidence.AdmittedStrangers(p.preview.Plan.Impact))
+	explains := func(code string) bool {
+		return code != "" && slices.ContainsFunc(p.effects, func(e client.ImpactEffect) bool { return e.Code == code })
+	}
+	for _, e := range cmp.Or(p.preview.Plan.Impact, new(client.Impact)).Effects {
+		if explains(e.Code) {
+			lines = append(lines, evidence.Warnings([]client.ImpactEffect{e})...)
+		}
+	}
+	for _, w := range p.preview.Plan.Warnings {
+		if explains(w.Code) && !w.Older {
+			lines = append(lines, Capitalize(strings.TrimSuffix(cmp.Or(w.Cause, w.Message), ".")))
+		}
+	}
+	return lines
 }
 
 func (p *publication) isStoppedBy(e client.ImpactEffect) bool {
 	return describe.RepairOf(e) != describe.NoRepair || !evidence.Accepts(p.accepted(), &e)
-}
-
-func (p *publication) lacksConsent() bool {
-	if slices.ContainsFunc(p.effects, p.isStoppedBy) {
-		return true
-	}
-	confirmsDoubts := p.r.PostForm.Has(buttonConfirm) && p.r.PostForm.Get(fieldDoubts) == fingerprint(p.doubts)
-	return len(p.doubts) > 0 && !confirmsDoubts
 }
 
 // acceptValues returns what confirming the question accepts. That includes earlier answers, because the

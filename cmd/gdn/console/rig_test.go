@@ -1,7 +1,6 @@
 package console_test
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"maps"
@@ -17,13 +16,13 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
-	"golang.org/x/net/html"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/host/controlhost"
 	"github.com/guardyn-edge/guardyn/controlplane/access"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/test/support/testdns"
+	"github.com/guardyn-edge/guardyn/test/support/testform"
 	"github.com/guardyn-edge/guardyn/test/support/testpg"
 	"github.com/guardyn-edge/guardyn/test/support/testport"
 	"github.com/guardyn-edge/guardyn/test/support/testsqlite"
@@ -175,35 +174,11 @@ func (p *page) want(status int, texts ...string) *page {
 
 // values returns what a browser would send for the first form with this ID.
 func (p *page) values(id string) url.Values {
-	for f := range must(html.Parse(strings.NewReader(p.body))).Descendants() {
-		if f.Data != "form" {
-			continue
-		}
-		values, name := url.Values{}, ""
-		for n := range f.Descendants() {
-			a := map[string]string{}
-			for _, attribute := range n.Attr {
-				a[attribute.Key] = attribute.Val
-			}
-			_, checked := a["checked"]
-			_, selected := a["selected"]
-			switch name = cmp.Or(a["name"], name); {
-			case checked:
-				values.Add(name, cmp.Or(a["value"], "on"))
-			case a["type"] == "hidden":
-				values.Add(name, a["value"])
-			case n.Data == "input" && a["type"] != "checkbox" && a["type"] != "file", n.Data == "option" && (selected || !values.Has(name)):
-				values.Set(name, a["value"])
-			case n.Parent.Data == "textarea":
-				values.Set(name, strings.ReplaceAll(n.Data, "\n", "\r\n"))
-			}
-		}
-		if values.Get("do") == id {
-			return values
-		}
+	values := testform.Values(p.body, id)
+	if values == nil {
+		p.want(0, "a form with the ID "+id)
 	}
-	p.want(0, "a form with the ID "+id)
-	return nil
+	return values
 }
 
 // submit posts a form of the page after changing some fields, given as names and values.

@@ -483,6 +483,8 @@ func TestRequestsAreBounded(t *testing.T) {
 	})
 }
 
-func (*node) CheckPHP(*edge.Zone, *zone.PHP) ([]string, error) { return nil, nil }
+func (*node) CheckPHP(*edge.Zone, *zone.PHP) ([]traffic.Mistake, error) { return nil, nil }
 
-func (*node) CheckFiles(*edge.Zone, zone.Files) ([]string, error) { return nil, nil }
+func (*node) CheckFiles(*edge.Zone, zone.Files, []zone.Files) ([]traffic.Mistake, error) {
+	return nil, nil
+}

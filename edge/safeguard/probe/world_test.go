@@ -355,9 +355,11 @@ func (w *world) withNoise() *world {
 	return w
 }
 
-func (*world) CheckPHP(*edge.Zone, *zone.PHP) ([]string, error) { return nil, nil }
+func (*world) CheckPHP(*edge.Zone, *zone.PHP) ([]traffic.Mistake, error) { return nil, nil }
 
-func (*world) CheckFiles(*edge.Zone, zone.Files) ([]string, error) { return nil, nil }
+func (*world) CheckFiles(*edge.Zone, zone.Files, []zone.Files) ([]traffic.Mistake, error) {
+	return nil, nil
+}
 
 func (*world) SampleFiles(*edge.Zone, zone.Files, string) filesample.Sample {
 	return filesample.Sample{}

@@ -50,9 +50,9 @@ type Proxy interface {
 	// Connect implements Connect.
 	Connect(ctx context.Context, z *edge.Zone, host string, origin *pool.Origin, record edge.Origin) error
 	// CheckFiles implements CheckFiles.
-	CheckFiles(z *edge.Zone, files zone.Files) (warnings []string, _ error)
+	CheckFiles(z *edge.Zone, files zone.Files, live []zone.Files) ([]Mistake, error)
 	// CheckPHP implements CheckPHP.
-	CheckPHP(z *edge.Zone, php *zone.PHP) (warnings []string, _ error)
+	CheckPHP(z *edge.Zone, php *zone.PHP) ([]Mistake, error)
 	// SampleFiles implements SampleFiles.
 	SampleFiles(z *edge.Zone, files zone.Files, start string) filesample.Sample
 }
@@ -125,24 +125,32 @@ func Connect(ctx context.Context, r *Recorder, z *edge.Zone, host string, origin
 	return p.Connect(ctx, z, host, origin, record)
 }
 
-// CheckFiles returns an error unless the node can serve a directory and its fallback for z. Each warning
-// describes a likely mistake in the directory, and its fix.
-func CheckFiles(ctx context.Context, r *Recorder, z *edge.Zone, files zone.Files) ([]string, error) {
-	return checkDirectory(ctx, r, files.Directory, func(p Proxy) ([]string, error) { return p.CheckFiles(z, files) })
+// A Mistake is a likely one in a directory.
+type Mistake struct {
+	// Text describes it, with its fix.
+	Text string
+	// Code is set if it makes the files at or below Path public. That is a name within the directory.
+	Code, Path string
+}
+
+// CheckFiles returns an error unless the node can serve a directory and its fallback for z. live holds the
+// directories that it replaces. What those make public already has no code.
+func CheckFiles(ctx context.Context, r *Recorder, z *edge.Zone, files zone.Files, live []zone.Files) ([]Mistake, error) {
+	return checkDirectory(ctx, r, files.Directory, func(p Proxy) ([]Mistake, error) { return p.CheckFiles(z, files, live) })
 }
 
 // CheckPHP checks that the node can serve an application's root. It runs no script.
-func CheckPHP(ctx context.Context, r *Recorder, z *edge.Zone, php *zone.PHP) ([]string, error) {
-	return checkDirectory(ctx, r, php.Root, func(p Proxy) ([]string, error) { return p.CheckPHP(z, php) })
+func CheckPHP(ctx context.Context, r *Recorder, z *edge.Zone, php *zone.PHP) ([]Mistake, error) {
+	return checkDirectory(ctx, r, php.Root, func(p Proxy) ([]Mistake, error) { return p.CheckPHP(z, php) })
 }
 
-func checkDirectory(ctx context.Context, r *Recorder, directory string, check func(Proxy) ([]string, error)) ([]string, error) {
+func checkDirectory(ctx context.Context, r *Recorder, directory string, check func(Proxy) ([]Mistake, error)) ([]Mistake, error) {
 	p, err := r.loadProxy()
 	if err != nil {
 		return nil, err
 	}
 	// A call to a file system cannot be interrupted.
-	var warnings []string
+	var warnings []Mistake
 	result := make(chan error, 1)
 	go func() {
 		var err error

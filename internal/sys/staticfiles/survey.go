@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path"
 
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 )
@@ -11,22 +12,16 @@ import (
 // maxSurveyed limits the entries that Survey reads.
 const maxSurveyed = 2000
 
-// Htaccess is the name of the files that hold Apache's rules for a directory.
-const Htaccess = ".htaccess"
-
-// HtaccessWarning returns the warning about such a file.
-func HtaccessWarning(path string) string {
-	return "nodes ignore " + path + ", so the files that it denies are public; serve only directories that hold nothing private"
-}
-
 // Findings holds one example of each likely mistake in a site's directory.
 type Findings struct {
 	// Link is a link that requests cannot follow, or nil.
 	Link *LinkError
 	// PHP is the path of a PHP file, or "".
 	PHP string
-	// Htaccess is the path of a .htaccess file, or "".
-	Htaccess string
+	// Configured lists all directories that have a .htaccess.
+	Configured []string
+	// IsApplication means that the directory itself has an index.php.
+	IsApplication bool
 }
 
 // Survey looks for mistakes in the first entries of a site's directory, nearest to the top first. It
@@ -39,8 +34,10 @@ func Survey(s *Store, site Site) (found Findings) {
 		for _, entry := range entries {
 			name := queue[0] + entry.Name()
 			switch {
-			case entry.Name() == Htaccess && found.Htaccess == "":
-				found.Htaccess = name
+			case entry.Name() == Htaccess:
+				found.Configured = append(found.Configured, path.Dir(name))
+			case name == "/index.php":
+				found.PHP, found.IsApplication = name, true
 			case !filename.Public(name):
 			case entry.IsDir():
 				queue = append(queue, name+"/")

@@ -174,7 +174,7 @@ func consentRefusal(operation string, needed, missing []client.ImpactEffect, acc
 		return &client.Error{Status: http.StatusConflict, Code: "rolled_back", Detail: detail}
 	}
 	detail := fmt.Sprintf("Replay predicts %s that this %s does not accept; nothing was published.", cmdutil.Count(len(harm), "harmful effect"), operation)
-	if harm[0].Cause == evidence.CauseUndo {
+	if !evidence.IsReplayed(harm[0]) {
 		detail = fmt.Sprintf("This %s needs consent to %s; nothing was published.", operation, cmdutil.Count(len(harm), "possible effect"))
 	}
 	for _, e := range harm {

@@ -15,7 +15,6 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
 	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
-	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
@@ -81,8 +80,6 @@ type nowEdit struct {
 	Losses func(plan.ObjectChange) []string
 	// result is that of the dry run. It gains the change once there is one.
 	result client.EditResult
-	// passesProtection is set once a person has agreed to publish without a saved protection.
-	passesProtection bool
 }
 
 func (a *Publisher) NewNowEdit(c *client.Client, e client.Edit, f ChangeFlags) *nowEdit {
@@ -156,7 +153,6 @@ func (n *nowEdit) preview(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		n.passesProtection = true
 		return n.preview(ctx)
 	case refusal.Code == change.CodeDraft && result.Plan != nil && !n.edit.DryRun:
 		return cmp.Or(n.checkBeforeDiscard(ctx), error(refusal))
@@ -225,7 +221,7 @@ func (n *nowEdit) checkBeforeDiscard(ctx context.Context) error {
 }
 
 // consent asks about the effects of the previewed edit, and adds them to those that it accepts.
-func (n *nowEdit) consent(ctx context.Context, doubts ...doubt) (err error) {
+func (n *nowEdit) consent(ctx context.Context) (err error) {
 	a := n.a
 	needed := neededConsent(n.result.Plan, false)
 	repair := func(checks []client.ImpactEffect) string {
@@ -237,24 +233,14 @@ func (n *nowEdit) consent(ctx context.Context, doubts ...doubt) (err error) {
 	if err := a.checkRefusal(unaccepted(needed, n.edit.Accept), repair); err != nil {
 		return err
 	}
-	n.edit.Accept, err = a.consentTo(ctx, "edit", needed, n.edit.Accept, doubts...)
+	n.edit.Accept, err = a.consentTo(ctx, "edit", needed, n.edit.Accept)
 	return err
 }
 
 // publishPlan asks about the effects of the previewed edit, sends it and waits for the nodes.
 func (n *nowEdit) publishPlan(ctx context.Context) (err error) {
 	a := n.a
-	var doubts []doubt
-	if !n.passesProtection {
-		doubts = doubtsAbout(n.result.Plan)
-	}
-	for _, p := range n.result.Doubts {
-		// The others only get their warning, because a script can run on a terminal too.
-		if p.Code == evidence.CodeStrangerAdmitted {
-			doubts = append(doubts, doubtOf(p.Message))
-		}
-	}
-	if err := n.consent(ctx, doubts...); err != nil {
+	if err := n.consent(ctx); err != nil {
 		return err
 	}
 	n.edit.BaseVersion = &n.result.BaseVersion
@@ -283,20 +269,6 @@ func (n *nowEdit) publishPlan(ctx context.Context) (err error) {
 		a.Printf("next: gdn doctor %s checks it and shows the DNS records to set\n", ShellHost(n.result.Site.Host))
 	}
 	return nil
-}
-
-// doubtsAbout asks about a rolled-back protection. Unlike a draft, it does not stop the edit.
-func doubtsAbout(p *client.Plan) (doubts []doubt) {
-	for _, w := range p.Warnings {
-		if w.Code == "may_open" {
-			doubts = append(doubts, doubtOf(w.String()))
-		}
-	}
-	return doubts
-}
-
-func doubtOf(fact string) doubt {
-	return doubt{fact: safetext.Terminal(fact), question: "Is that intended?", declined: errors.New("nothing was published")}
 }
 
 // concludeUnchanged reports an edit that the live version has already. It fails unless the nodes have

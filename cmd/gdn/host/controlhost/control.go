@@ -120,7 +120,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 		Cohort: c.cohort, SigningKey: c.cfg.SigningKey, TrustedKeys: c.cfg.TrustedKeys, AllowedOrigins: c.cfg.AllowedOrigins,
 		Now: c.cfg.Now, Logger: c.cfg.Logger, RetiredKeys: c.cfg.RetiredKeys, SecretRecipient: c.cfg.SecretRecipient,
 		BuiltInNode: c.cfg.BuiltInNode, NodeSettings: c.cfg.NodeSettings, AdviseSetting: c.cfg.AdviseSetting,
-		NodeListener: c.newNodeListener(), RequireSSO: c.cfg.Console.OIDC.Required,
+		NodeListener: c.newNodeListener(), RequireSSO: c.cfg.Console.OIDC.Required, SimulateStrangers: simulator.Strangers,
 	})
 	if err != nil {
 		return err

@@ -18,28 +18,28 @@ func TestNowAsksAboutASignInThatAdmitsStrangers(t *testing.T) {
 		f := startWiki(t)
 		add := "site add --no-tls --now --origin " + f.Origin("private")
 		forward := " --forward-auth " + f.authService()
-		f.declines(add+" hr.example.com"+forward+"/health", "hr.example.com/ would be public")
-		f.declines(add+" hr.example.com --path /pay"+forward+"/health", "hr.example.com/pay would be public")
+		f.declines(add+" hr.example.com"+forward+"/health", "admits a stranger", "GET /,")
+		f.declines(add+" hr.example.com --path /pay"+forward+"/health", "admits a stranger", "GET /pay")
 		f.strangerGets("http://hr.example.com/", http.StatusNotFound)
 		working := f.agrees(0, strings.Fields(add+" a.example.com"+forward+"/verify")...)
 		wantText(t, working, "visitors of a.example.com must sign in")
 
-		// A script is not asked.
-		f.matches(add+" b.example.com"+forward+"/health", "anyone can reach b.example.com", "!must sign in")
+		accepting := func(command string) string { return command + f.isRefused(command) }
+		f.matches(accepting(add+" b.example.com"+forward+"/health"), "anyone can reach b.example.com", "!must sign in")
 		f.strangerGets("http://b.example.com/", http.StatusOK)
-		f.matches(add+" c.example.com --path /pay"+forward+"/health", "anyone can reach c.example.com", "!except under")
-		f.matches(add+" d.example.com"+forward+"/hang", "it is unknown who can reach d.example.com", "!must sign in")
+		f.matches(accepting(add+" c.example.com --path /pay"+forward+"/health"), "anyone can reach c.example.com", "!except under")
+		f.matches(accepting(add+" d.example.com"+forward+"/hang"), "it is unknown who can reach d.example.com", "!must sign in")
 	})
 }
 
-func TestNowWarnsOnlyOfANewRuleThatCannotMatch(t *testing.T) {
+func TestNowAsksOnlyAboutANewRuleThatCannotMatch(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startWiki(t)
 		const useless, ban = `{expression: 'http.path.startsWith("admin")', action: block}`, `{expression: 'ip.src == ip("203.0.113.7")', action: block}`
 		set := func(rules string) string {
 			return "rules set example.com custom --now " + f.fileWith("rules: ["+rules+"]")
 		}
-		wantText(t, f.agrees(0, strings.Fields(set(useless))...), "can never match")
+		wantText(t, f.agrees(1, strings.Fields(set(useless))...), "can never match")
 		f.matches(set(useless+", "+ban), "!can never match")
 		f.matches(set(ban+", "+useless), "!can never match")
 		f.matches(set(`{expression: "true", action: log, enabled: false}, `+useless), "!can never match")
