@@ -57,6 +57,11 @@ func (r *rig) restart() {
 	r.stop = func() { cancel(); running.Wait() }
 }
 
+func (r *rig) queriesFor(name string) (n int) {
+	r.locked(func() { n = r.queries[name] })
+	return n
+}
+
 func (r *rig) locked(f func()) {
 	r.lock.Lock()
 	defer r.lock.Unlock()
@@ -175,8 +180,8 @@ func TestRefreshIntervalIsBounded(t *testing.T) {
 			r.ttl = c.ttl
 			r.set("cdn", c.value)
 			r.publish("cdn")
-			if r.pass(c.period); r.queries["cdn"] != c.queries {
-				t.Errorf("%+v: got %d queries", c, r.queries["cdn"])
+			if r.pass(c.period); r.queriesFor("cdn") != c.queries {
+				t.Errorf("%+v: got %d queries", c, r.queriesFor("cdn"))
 			}
 		})
 	}
@@ -294,8 +299,8 @@ func TestUnusedTargets(t *testing.T) {
 		r.publish()
 		r.pass(maxUnusedAge)
 		r.publish()
-		if r.expect("cdn", "[192.0.2.1] 1, [] 1"); r.queries["cdn"] != 1 {
-			t.Errorf("an unused target got %d queries", r.queries["cdn"])
+		if r.expect("cdn", "[192.0.2.1] 1, [] 1"); r.queriesFor("cdn") != 1 {
+			t.Errorf("an unused target got %d queries", r.queriesFor("cdn"))
 		}
 		r.pass(time.Second)
 		r.publish()
@@ -341,12 +346,14 @@ func TestSlowTargetsDelayNeitherPublishingNorOtherTargets(t *testing.T) {
 			}
 		}
 		r.pass(5 * time.Minute)
-		if r.inFlight != 2*maxLookups {
-			t.Errorf("%d queries in flight, want %d", r.inFlight, 2*maxLookups)
+		var inFlight int
+		r.locked(func() { inFlight = r.inFlight })
+		if inFlight != 2*maxLookups {
+			t.Errorf("%d queries in flight, want %d", inFlight, 2*maxLookups)
 		}
-		before := r.queries["cdn"]
-		if r.pass(5 * time.Minute); r.queries["cdn"] != before+5 {
-			t.Errorf("%d refreshes in five TTLs", r.queries["cdn"]-before)
+		before := r.queriesFor("cdn")
+		if r.pass(5 * time.Minute); r.queriesFor("cdn") != before+5 {
+			t.Errorf("%d refreshes in five TTLs", r.queriesFor("cdn")-before)
 		}
 	})
 }
@@ -387,8 +394,8 @@ func TestWorkspacesShareTargetsAndLookups(t *testing.T) {
 		if _, _, ok := r.Addresses([]byte(wire("cdn")[0]), dns.TypeA); !ok || r.Stats().Targets != r.capacity {
 			t.Errorf("beside a workspace that fills the table, a new target has no answer: %+v", r.Stats())
 		}
-		if r.pass(2 * time.Minute); r.queries["cdn"] < 2 {
-			t.Errorf("%d lookups in two TTLs", r.queries["cdn"])
+		if r.pass(2 * time.Minute); r.queriesFor("cdn") < 2 {
+			t.Errorf("%d lookups in two TTLs", r.queriesFor("cdn"))
 		}
 	})
 }
