@@ -1,19 +1,18 @@
 package fleettest_test
 
 import (
+	"testing"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 
-	"github.com/miekg/dns"
 	"github.com/guardyn-edge/guardyn/protocol/remedy"
 )
 
 const (
 	hrURL      = "http://hr.example.com"
-	wikiForm = "/zones/example.com/sites/edit?host=wiki.example.com"
+	wikiForm   = "/zones/example.com/sites/edit?host=wiki.example.com"
 	staffHash  = "{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g="
 	hrIsOffice = `http.host == "hr.example.com" && ip.src != ip("198.51.100.9")`
 )

@@ -267,7 +267,7 @@ func TestOnlyAnUndoThatWidensAccessNeedsReview(t *testing.T) {
 	config := client.SiteConfig{Origins: []string{"http://app.example.net"}, TLS: "none"}
 	must(p.as("admin").PutSite(ctx, "app.example.com", config, client.SiteWriteOptions{}))
 	must(p.publishAs("second"))
-	config.Responses = map[string]zone.FixedResponse{"/metrics": {Status: 403}}
+	config.Responses = map[string]zone.FixedResponse{"/metrics.txt": {Status: 403}}
 	must(p.as("admin").PutSite(ctx, "app.example.com", config, client.SiteWriteOptions{}))
 	wantCode(t, undo(must(p.publishAs("second")).ID), client.CodeReviewRequired)
 }
