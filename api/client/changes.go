@@ -102,6 +102,8 @@ type Change struct {
 
 	Warnings []string `json:"warnings,omitempty" doc:"The first new things that replay found not to work, although no visitor depends on them yet."`
 
+	Result []Statement `json:"result,omitempty" doc:"What there is to say about a change that nodes have served. Listings omit it. The nodes' present problems are included only if the change is requested by its ID, without wait."`
+
 	Bake      *Bake  `json:"bake,omitzero" doc:"Its bake, while that runs. Listings omit it."`
 	Unsettled bool   `json:"unsettled,omitzero" doc:"Failures rose in its trial, and a rollback may follow within 90 s. Poll the change until this is false before you report success. Listings omit it."`
 	Writes    string `json:"writes,omitempty" doc:"For a move, whether the new origin accepted writes during the trial and bake. Listings omit it."`

@@ -138,6 +138,7 @@ type Rollout struct {
 
 	// Members are the nodes that must agree, by id; absent in listings and in errors.
 	Members []RolloutMember `json:"members,omitempty"`
+	Result  []Statement     `json:"result,omitempty" doc:"What there is to say about a rollout that has gone live. Only operators get it, and listings omit it. A change has its own."`
 	// Evidence is as from [Client.RolloutEvidence], without the counts of each host. It is omitted in
 	// listings and errors.
 	Evidence *RolloutEvidence `json:"evidence,omitempty"`

@@ -43,6 +43,9 @@ func (w *Webhook) summarize(ctx context.Context, d *rollout.EventDocument) error
 			return err
 		}
 		d.Summary, d.Data.Message, d.Zones = e.Summary, e.Message, nil
+		if d.Type == "change.published" || d.Type == "change.undone" {
+			d.Result = e.Change.Result
+		}
 		for _, z := range e.Change.Zones[:min(len(e.Change.Zones), maxEventZones)] {
 			d.Zones = append(d.Zones, z.Name.String())
 		}

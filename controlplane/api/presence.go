@@ -5,8 +5,8 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/controlplane/result"
 	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 )
 
@@ -17,18 +17,7 @@ func (c *call) absence() *client.Absence {
 	if err != nil {
 		return nil
 	}
-	return absenceOf(census.AbsenceFor(c.principal))
-}
-
-func absenceOf(a fleet.Absence) *client.Absence {
-	if a.Count == 0 {
-		return nil
-	}
-	out := &client.Absence{Count: a.Count}
-	for _, n := range a.Nodes {
-		out.Nodes = append(out.Nodes, client.AbsentNode{Name: n.Name, Presence: string(n.Presence), Version: n.Version, Serves: n.Serves})
-	}
-	return out
+	return result.AbsenceOf(census.AbsenceFor(c.principal))
 }
 
 // explainRemoval adds the cause to the authentication error of a removed node's heartbeat.

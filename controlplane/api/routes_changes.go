@@ -3,13 +3,16 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/controlplane/result"
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/controlplane/undo"
 	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
@@ -184,7 +187,25 @@ func (h *Handler) awaitChange(c *call) (*client.Change, error) {
 	}
 	out := changeOf(&v)
 	out.Edits, out.CanCancel, out.CanRevert = change.DescribeFor(c.principal, v.Change), v.CanCancel(c.principal), v.CanRevert(c.principal)
+	// A long poll follows the delivery, and must not read every node's report at each step.
+	if isLive := v.State == change.Published && !v.Undone; isLive && out.Result != nil && wait == 0 {
+		reader := model.RightsOf(c.principal, v.Workspace == c.principal.Workspace)
+		out.Result = result.WithProblems(out, c.problemsAfter(out.Zones), reader)
+	}
 	return out, nil
+}
+
+// problemsAfter returns runtime problems that include those of some zones, or nil if they cannot be read.
+func (c *call) problemsAfter(zones []string) *client.RuntimeProblems {
+	q := fleet.ProblemQuery{All: model.RequireOperator(c.principal) == nil}
+	if len(zones) == 1 { // the limit of a list then cannot hide its problems
+		q.Zone = zones[0]
+	}
+	list, err := c.runtimeProblems(q)
+	if err != nil && !errors.Is(err, model.ErrNotFound) { // the change may have removed the zone
+		return nil
+	}
+	return c.runtimeProblemsOf(list)
 }
 
 // changeOf converts v to its API form. It returns nil if v is nil.
@@ -197,7 +218,7 @@ func changeOf(v *publish.ChangeView) *client.Change {
 		AcceptDisruption: v.Consent.Disruption, AcceptRolledBack: v.Consent.RolledBack, Reverts: v.Reverts,
 		Safe: v.Safe, Accept: v.Accept, Method: v.Checks.Method, Replay: v.Checks.Replay, FailuresRose: v.FailuresRose,
 		Version: v.Version, Generation: v.Generation, Rollout: string(v.Rollout), Undone: v.Undone, Nodes: v.Nodes, Serving: v.Serving,
-		CreatedAt: v.CreatedAt.UTC(), UpdatedAt: v.UpdatedAt.UTC(), Seen: v.Seen(), Absent: absenceOf(v.Absent),
+		CreatedAt: v.CreatedAt.UTC(), UpdatedAt: v.UpdatedAt.UTC(), Seen: v.Seen(), Absent: result.AbsenceOf(v.Absent),
 		Editors: v.Editors, AgreedWith: v.AgreedWith,
 	}
 	seen := publish.AftermathOf(v)
@@ -212,7 +233,8 @@ func changeOf(v *publish.ChangeView) *client.Change {
 		out.State = client.ChangeServed
 	}
 	out.Reason = reasonOf(cmp.Or(v.Reason, v.Withheld))
-	out.Warnings = model.Given(v.Checks.Warnings, nil)
+	out.Warnings = result.Warnings(v.Change)
+	out.Result = v.Result
 	for _, z := range v.Zones {
 		out.Zones = append(out.Zones, z.Name.String())
 	}

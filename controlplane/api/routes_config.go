@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/history"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/controlplane/result"
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/controlplane/status"
 	"github.com/guardyn-edge/guardyn/protocol/httpapi"
@@ -144,7 +145,7 @@ func (c *call) configStatusOf(st status.ConfigStatus, err error) (client.ConfigS
 		Live: liveVersion(st.Live), HasUnpublishedChanges: st.HasUnpublishedChanges,
 		Message: st.Message, Workspace: st.Workspace,
 		Zones:    zoneStatesOf(c.principal, st.Zones, st.Workspace == c.principal.WorkspaceName, st.Progress, st.Observations),
-		Delivery: &client.Delivery{Nodes: st.Delivery.Nodes, Serving: st.Delivery.Serving, Absent: absenceOf(st.Delivery.Absent)},
+		Delivery: &client.Delivery{Nodes: st.Delivery.Nodes, Serving: st.Delivery.Serving, Absent: result.AbsenceOf(st.Delivery.Absent)},
 		Problems: c.runtimeProblemsOf(st.Problems),
 	}
 	if r := st.Reactivation; r != nil {
@@ -228,6 +229,8 @@ func (h *Handler) apply(c *call, in client.ApplyRequest) (*client.ApplyResult, e
 	}
 	if queued != nil {
 		c.accepted, out.Change = c.accepted || res.Reason == publish.ReasonQueued, changeOf(h.plane.Publish().Changes.Receipt(ctx, c.principal, queued))
+	} else if res.Applied {
+		out.Result = result.OfRequest(res.Version, nil, model.RightsOf(c.principal, true))
 	}
 	return out, nil
 }
@@ -276,6 +279,8 @@ func (h *Handler) rollback(c *call, in client.RollbackRequest) (*client.Rollback
 	}
 	if queued != nil {
 		c.accepted, out.Change = c.accepted || !queued.State.Final(), changeOf(h.plane.Publish().Changes.Receipt(ctx, c.principal, queued))
+	} else if res.RolledBack {
+		out.Result = result.OfRequest(res.Version, publish.NotesOf(res), model.RightsOf(c.principal, true))
 	}
 	return out, nil
 }

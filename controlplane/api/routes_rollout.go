@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/controlplane/history"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/controlplane/result"
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -108,6 +109,9 @@ func (h *Handler) tellRollout(ctx context.Context, p model.Principal, r rollout.
 	var err error
 	if out.Evidence, err = h.evidenceSummary(ctx, p, &r); err != nil || len(out.Members) == 0 || r.CommittedAt.IsZero() {
 		return out, err
+	}
+	if wentLive := r.State == barrier.Confirmed || (r.State == barrier.Committed && !out.OnTrial); wentLive {
+		out.Result = result.OfRollout(r.Version, out.ConfirmWindow > 0, out.Evidence, model.RightsOf(p, true), time.Now())
 	}
 	nodes, err := h.plane.Fleet().Nodes.ListNodes(ctx, p)
 	if err != nil {

@@ -174,6 +174,8 @@ type Request struct {
 	// Reference is the version whose protections the change's backends must not lose. For a KindRevert, it
 	// precedes the undone change. For other edits, it was live when they were planned.
 	Reference uint64 `json:"reference,omitzero"`
+	// Stranded is the evidence.WritesText of what a KindRevert undoes, if nodes have counted.
+	Stranded string `json:"stranded,omitempty"`
 	// Redo means that a KindRevert undoes an undo, and so brings a change back.
 	Redo bool `json:"redo,omitzero"`
 	// Partial means that a KindRevert leaves out the items that later changes have edited.
@@ -391,6 +393,8 @@ type Checks struct {
 	// Warnings describes the effects that need no consent, but attention. It is a pointer, so that
 	// Retry stays comparable.
 	Warnings *[]string `json:"warnings,omitzero"`
+	// Notes is nil for a logged update, and for a change that an earlier release has published.
+	Notes *[]Note `json:"notes,omitzero"`
 	// Moved is the result of MovedHosts, if nodes watch the change.
 	Moved *[]string `json:"moved,omitzero"`
 	// Hosts is nil if the change can affect every host; see HostsOf.

@@ -10,12 +10,14 @@ import (
 
 	"github.com/zeebo/blake3"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/controlplane/access"
 	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/controlplane/live"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/controlplane/result"
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -56,6 +58,8 @@ type ChangeView struct {
 	// and Receipt set it and watched.
 	FailuresRose string
 	watched      rollout.Aftermath
+	// Result is what there is to say about the change. Only Await and Receipt set it.
+	Result []client.Statement
 }
 
 // AftermathOf returns what nodes have seen of a change.
@@ -291,6 +295,13 @@ func (s *Changes) withAftermath(ctx context.Context, p model.Principal, v Change
 	}
 	v.FailuresRose = watched.OwnRises
 	v.watched = watched
+	v.Result = result.Of(result.Facts{
+		Change: c, Aftermath: watched, Reader: model.RightsOf(p, c.Workspace == p.Workspace), Now: s.clock.DatabaseNow(),
+		Undone: v.Undone, PartlyUndone: v.Reason != nil && v.Reason.Code == change.CodePartlyUndone,
+		Delivery: result.Delivery{
+			Version: v.Version, Serving: v.Serving, Nodes: v.Nodes, Absent: result.AbsenceOf(v.Absent), IsUndo: c.Kind == change.KindRevert,
+		},
+	})
 	return v, nil
 }
 

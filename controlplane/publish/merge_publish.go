@@ -61,6 +61,7 @@ func (m *merger) describe(ctx context.Context, mg *merged) error {
 	}
 	mg.noteHosts()
 	mg.storeCacheWarnings()
+	mg.storeNotes()
 	if first.Kind == change.KindRollback {
 		return m.describeRollback(ctx, mg)
 	}

@@ -90,10 +90,14 @@ type RollbackResult struct {
 	RestoredFrom uint64 `json:",omitzero"`
 
 	impact *rollout.Impact
+	notes  []change.Note
 }
 
 // ImpactOf returns what replay predicted for a safe rollback, or nil.
 func ImpactOf(res RollbackResult) *rollout.Impact { return res.impact }
+
+// NotesOf returns the result.Notes of a rollback that has no change. A replayed result has none.
+func NotesOf(res RollbackResult) []change.Note { return res.notes }
 
 // Rollbacks makes earlier content live again.
 type Rollbacks struct {
@@ -301,6 +305,7 @@ func (s *Rollbacks) publish(ctx context.Context, t *target, r RollbackRequest, k
 	}
 	res := t.result(0)
 	res.RolledBack = !t.method.Coordinated()
+	res.notes = t.notes()
 	ro, err := s.pipeline.publish(ctx, &t.draft, func(pub publication) (*model.Replay, error) {
 		res.Version, res.Generation, res.RolloutID = pub.version, pub.generation, pub.rollout
 		return keep.with(res)

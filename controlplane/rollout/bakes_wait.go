@@ -11,6 +11,8 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/protocol/evidence"
+	"github.com/guardyn-edge/guardyn/protocol/verdict"
+	"github.com/guardyn-edge/guardyn/zone/affected"
 )
 
 // By default, a bake rolls back only while the author of its change waits for the result.
@@ -62,7 +64,29 @@ type RunningBake struct {
 	RollbackUntil time.Time
 }
 
-// Aftermath is what nodes have seen of one change. It names no node and no other zone.
+// Trial is the part of a trial that concerns some hosts. It is zero if there was none.
+type Trial struct {
+	Requests uint64
+	Healthy  bool // it has seen enough traffic to say so
+	// Findings includes those about whole nodes, which only operators may see.
+	Findings []evidence.HealthFinding
+}
+
+// TrialFor returns the part of a trial that concerns some hosts of the selected zones. a may be nil.
+func TrialFor(a *evidence.HealthAssessment, selects func(zone string) bool, hosts affected.Hosts) Trial {
+	if a == nil {
+		return Trial{}
+	}
+	isOthers := func(f evidence.HealthFinding) bool {
+		return f.Zone != "" && (!selects(f.Zone) || hosts.Spares(evidence.HostOf(f)))
+	}
+	return Trial{
+		Requests: evidence.AffectedRequests(a, selects, hosts), Healthy: a.Verdict == verdict.Healthy,
+		Findings: slices.DeleteFunc(slices.Clone(a.Findings), isOthers),
+	}
+}
+
+// Aftermath is what nodes have seen of one change. Its texts name no node and no other zone.
 type Aftermath struct {
 	// Rises describes the failures that rose during the trial that confirmed the change, on the hosts that
 	// its version affects. OwnRises has those of the hosts that the change affects, and OtherRises those of
@@ -72,7 +96,10 @@ type Aftermath struct {
 	Writes string
 	// Untried is the evidence.UntriedText of the trial that confirmed the change.
 	Untried string
-	Bake    RunningBake // zero unless it runs
+	Trial   Trial
+	// Replay is what the rollout's replay found in the change's zones, or nil.
+	Replay *Impact
+	Bake   RunningBake // zero unless it runs
 	// Awaited means that clients must not report the result yet, because a rollback may follow.
 	Awaited bool
 }
@@ -100,6 +127,10 @@ func (e *Evidence) AftermathOf(ctx context.Context, c *change.Change) (a Afterma
 	a.Rises = evidence.RiseText(o.stored.Trial, isOwn)
 	a.OwnRises, a.OtherRises = evidence.RisesFor(o.stored.Trial, isOwn, change.HostsOf(c))
 	a.Untried = evidence.UntriedText(o.stored.Trial, isOwn, change.HostsOf(c))
+	a.Trial = TrialFor(o.stored.Trial, isOwn, change.HostsOf(c))
+	if o.stored.Impact != nil {
+		a.Replay = evidence.InZones(o.stored.Impact, isOwn)
+	}
 	if !o.Open || !o.bakes() || o.Terms.Done {
 		return a, nil
 	}

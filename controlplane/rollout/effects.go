@@ -206,8 +206,7 @@ const maxChangeWarnings = 10
 
 // WarningsOf describes the first warnings of a replay about the zones. It returns nil if there is none.
 func (s Sides) WarningsOf(impact *Impact, zones []snapshot.ZoneChange) *[]string {
-	lines := evidence.UntestedClosed(&Impact{Zones: coverageIn(impact, zones)})
-	lines = append(lines, evidence.Warnings(s.Conceal(EffectsOf(impact.Effects, zones), zones))...)
+	lines := evidence.Warnings(s.Conceal(EffectsOf(impact.Effects, zones), zones))
 	if len(lines) == 0 {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 )
 
@@ -26,6 +27,8 @@ type EventDetails struct {
 	Review    string         `json:"review,omitempty"`
 	DecidedBy string         `json:"decided_by,omitempty"` // of a review
 	URL       string         `json:"url,omitempty"`
+	// Result is that of Change, when the event is sent.
+	Result []client.Statement `json:"result,omitempty"`
 }
 
 // EventProblem is a problem or warning in an event.
@@ -96,5 +99,11 @@ func (d EventDocument) Words() string {
 	if e.Data.Reason != "" {
 		text += ": " + e.Data.Reason
 	}
-	return strings.TrimSpace(text + "\n" + d.Summary)
+	lines := []string{text, d.Summary}
+	for _, s := range d.Result {
+		if s.NeedsAttention() || s.Code == client.CodeWrites {
+			lines = append(lines, s.String())
+		}
+	}
+	return strings.TrimSpace(strings.Join(lines, "\n"))
 }

@@ -55,6 +55,7 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 	if err != nil {
 		return none, err
 	}
+	c.Stranded = publish.AftermathOf(&t.ChangeView).Writes
 	c.Redo = t.isRedo()
 	c.Urgent = t.notUrgent == ""
 	c.Scope = t.ZoneNames()

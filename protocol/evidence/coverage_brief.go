@@ -52,21 +52,30 @@ func Examined(i *Impact) (parts []string) {
 	return parts
 }
 
-// UntestedClosed returns a warning for each zone with closed URLs that no node has tested. No trial can
+// UntestedClosed describes the closed URLs of a zone that no node has tested, or returns "". No trial can
 // find that such a page has opened.
-func UntestedClosed(i *Impact) (warnings []string) {
-	for _, z := range i.Zones {
-		gaps := slices.DeleteFunc(slices.Clone(z.details().Items), func(c EditCoverage) bool { return c.Kind != CoverageClosed || !c.isGap() })
-		if len(gaps) == 0 {
-			continue
-		}
-		warning := gaps[0].text(z.Zone)
-		if len(gaps) > 1 {
-			warning += ", and likewise on " + plural.Count(len(gaps)-1, "more site")
-		}
-		warnings = append(warnings, warning+"; request the URLs that gdn check list "+z.Zone+" shows with 401 or 403, to see that they are still refused")
+func UntestedClosed(z *ZoneCoverage) string {
+	gaps := slices.DeleteFunc(slices.Clone(z.details().Items), func(c EditCoverage) bool { return c.Kind != CoverageClosed || !c.isGap() })
+	if len(gaps) == 0 {
+		return ""
 	}
-	return warnings
+	text := gaps[0].text(z.Zone)
+	if len(gaps) > 1 {
+		text += ", and likewise on " + plural.Count(len(gaps)-1, "more site")
+	}
+	return text
+}
+
+// InZones returns a copy of i with only the effects and the coverage of the selected zones. Its totals of
+// requests and queries are zero if they include another zone's.
+func InZones(i *Impact, selects func(zone string) bool) *Impact {
+	part := *i
+	part.Effects = slices.DeleteFunc(slices.Clone(i.Effects), func(e ImpactEffect) bool { return !selects(e.Zone) })
+	part.Zones = slices.DeleteFunc(slices.Clone(i.Zones), func(z ZoneCoverage) bool { return !selects(z.Zone) })
+	if slices.ContainsFunc(i.Zones, func(z ZoneCoverage) bool { return !selects(z.Zone) && z.Samples > 0 }) {
+		part.Requests, part.Queries = 0, 0
+	}
+	return &part
 }
 
 // WithoutHosts returns a copy of i without the effects on some hosts, and the coverage of their backends.

@@ -28,10 +28,12 @@ const (
 	EditSettings  Action = "edit_settings"
 	EditTLS       Action = "edit_tls"
 	EditDNSSEC    Action = "edit_dnssec"
+	EditChecks    Action = "edit_checks"
 	EditConsents  Action = "edit_consents"
 
 	Diagnose        Action = "diagnose"
 	ShowChanges     Action = "show_changes"
+	ShowChecks      Action = "show_checks"
 	ShowDNSSEC      Action = "show_dnssec"
 	ShowEvents      Action = "show_events"
 	ShowSecondaries Action = "show_secondaries"
@@ -65,6 +67,8 @@ var pages = map[Action]Page{
 	EditSettings:    {"change the settings", "/settings", true, MayEdit},
 	EditTLS:         {"manage the certificates", "/tls", true, MayEdit},
 	EditDNSSEC:      {"manage DNSSEC", "/dns/dnssec", true, MayPublish},
+	EditChecks:      {"edit the checks", "/checks", true, MayEdit},
+	ShowChecks:      {"open the checks", "/checks", true, MayRead},
 	EditConsents:    {"manage consent to child zones", "/claims", false, MayEdit},
 	ShowChanges:     {"follow the changes", "/changes", false, MayRead},
 	ShowDNSSEC:      {"open DNSSEC", "/dns/dnssec", true, MayRead},

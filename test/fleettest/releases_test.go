@@ -116,7 +116,7 @@ func TestAnOverlapIsShownUntilItEnds(t *testing.T) {
 		const purge = "purge example.com --prefix app.example.com/"
 		wantShown := func(want int, args ...string) {
 			f.t.Helper()
-			if _, notes := f.gdn(0, args...); strings.Count(notes, "run gdn "+purge) != want {
+			if _, notes := f.gdn(0, args...); strings.Count(notes, "gdn "+purge) != want {
 				f.t.Errorf("gdn %s should show %d overlaps:\n%s", args, want, notes)
 			}
 		}

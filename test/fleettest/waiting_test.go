@@ -16,7 +16,7 @@ func TestCommandsEndWithTheirResult(t *testing.T) {
 		f.succeeds("site add www.example.com --no-tls --cache --now --origin " + f.Origin("page"))
 		const setHeader = "site set www.example.com --response-header X-Team:"
 		for _, command := range []string{
-			setHeader + "a --now", "undo", setHeader + "b", "apply --safe",
+			setHeader + "a --now", "undo " + ownLast, setHeader + "b", "apply --safe",
 			"record add example.com note TXT text --publish --wait", "purge example.com --all --wait",
 		} {
 			elapse(5 * time.Second)

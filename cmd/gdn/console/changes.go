@@ -58,6 +58,7 @@ func showChange(r *request) error {
 	if err != nil {
 		return err
 	}
+	r.withPresentProblems(e)
 	if !r.followsForm(e) {
 		return r.page(r.entryTitle(e), changePage(r, e, r.compareTraffic(e)))
 	}

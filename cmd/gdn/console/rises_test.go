@@ -49,7 +49,7 @@ func TestRollbackDuringTheWaitShowsAFailure(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		synctest.Wait()
-		s.get(shown.path).want(200, "Failed and rolled back", "no write that the new origin accepted")
+		s.get(shown.path).want(200, "Failed and rolled back", "the new origin may have accepted writes")
 	})
 }
 

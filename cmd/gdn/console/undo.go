@@ -68,19 +68,6 @@ func undoEntry(r *request) error {
 	return r.page(title, undoPage(r, e, preview, agreed, f, nil))
 }
 
-// writesOf says whether the new origin of a move has accepted writes, or returns "". A timeline
-// lacks that, and a version without a change has no counts.
-func (r *request) writesOf(e *client.TimelineEntry) string {
-	if e.Change == nil {
-		return ""
-	}
-	whole, err := r.api.Change(r.ctx, e.ID)
-	if err != nil { // that must not keep anyone from the undo
-		return ""
-	}
-	return whole.Writes
-}
-
 // partialEffect returns the effect with which a conflict offers to undo the rest of a change, or nil.
 func partialEffect(err error) *client.ImpactEffect {
 	e, ok := errors.AsType[*client.Error](err)

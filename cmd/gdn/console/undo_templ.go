@@ -139,8 +139,8 @@ func undoPage(r *request, e *client.TimelineEntry, preview *client.UndoResult, a
 				if templ_7745c5c3_Err != nil {
 					return templ_7745c5c3_Err
 				}
-				if writes := r.writesOf(e); writes != "" {
-					templ_7745c5c3_Err = alert(warning, Capitalize(writes)+". Nodes report up to 30 s late.").Render(ctx, templ_7745c5c3_Buffer)
+				if writes := preview.Target.Writes; writes != "" {
+					templ_7745c5c3_Err = alert(warning, Capitalize(writes)+".").Render(ctx, templ_7745c5c3_Buffer)
 					if templ_7745c5c3_Err != nil {
 						return templ_7745c5c3_Err
 					}

@@ -18,6 +18,7 @@ func TestWebhookLinksToPublicationsUndosAndReviews(t *testing.T) {
 	type event struct {
 		Type, Text, URL string
 		Zones           []string
+		Result          []client.Statement
 	}
 	events, ctx := make(chan event, 16), t.Context()
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -52,6 +53,11 @@ func TestWebhookLinksToPublicationsUndosAndReviews(t *testing.T) {
 		e := <-events
 		if !regexp.MustCompile(want).MatchString(e.Type+" "+e.Text) || !slices.Equal(e.Zones, []string{"example.com"}) {
 			t.Errorf("got %+v, want %s", e, want)
+		}
+		isOfChange := strings.Contains(e.URL, "/changes/") && !strings.Contains(e.URL, "/changes/v")
+		isCheck := func(s client.Statement) bool { return s.Kind == client.StatementChecked }
+		if isOfChange && !slices.ContainsFunc(e.Result, isCheck) {
+			t.Errorf("the result of %s is %+v", want, e.Result)
 		}
 		operator.get(strings.TrimPrefix(e.URL, strings.Replace(operator.base, "127.0.0.1", "localhost", 1))).want(200, "example.com")
 	}

@@ -169,7 +169,7 @@ func TestClosedURLsAreTestedBeyondTheLimit(t *testing.T) {
 			if got := exposures(impact); strings.Count(got, "/report: 403") != c.exposed {
 				t.Errorf("%s: got %q, want %d exposures", name, got, c.exposed)
 			}
-			if warnings := evidence.UntestedClosed(impact); (warnings != nil) != c.warns {
+			if warnings := evidence.UntestedClosed(&impact.Zones[0]); (warnings != "") != c.warns {
 				t.Errorf("%s: the warnings are %q", name, warnings)
 			}
 		})

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,15 +43,9 @@ func (s *Session) await(ctx context.Context, c *client.Change) ([]Warning, error
 	case c.Unsettled:
 		return []Warning{{"A rollback is still possible", fmt.Sprintf(
 			"Change %s is published, but failures rose in its trial: %s. For the outcome, run: gdn change wait %[1]s", c.ID, c.FailuresRose)}}, nil
-	case c.State == client.ChangeServed && c.FailuresRose != "":
-		return []Warning{{"Failures rose during the trial", fmt.Sprintf(
-			"Change %s is live, but %s. If it is the cause, run: gdn undo %[1]s", c.ID, c.FailuresRose)}}, nil
-	case c.State == client.ChangeServed:
-		return nil, nil
-	case c.State == client.ChangePublished:
-		// An error would taint a resource that exists, and the next apply would delete it.
-		return []Warning{{"Not every node serves the change", fmt.Sprintf(
-			"Change %s is published, but only %d of %d nodes have reported it. Follow it with: gdn change wait %[1]s", c.ID, c.Serving, c.Nodes)}}, nil
+	case c.State == client.ChangeServed, c.State == client.ChangePublished:
+		// Even if nodes lack it: an error would taint a resource that exists, and the next apply would delete it.
+		return s.warningsAfter(ctx, c), nil
 	}
 	e := &client.Error{Detail: fmt.Sprintf("change %s ended as %s", c.ID, c.State)}
 	if r := c.Reason; r != nil {
@@ -60,6 +55,28 @@ func (s *Session) await(ctx context.Context, c *client.Change) ([]Warning, error
 		e.Detail += "; " + c.Writes
 	}
 	return nil, e
+}
+
+// summaries holds the headings of the statements that have one of their own.
+var summaries = map[string]string{
+	client.CodePartlyLive:   "Not every node serves the change",
+	client.CodeNodesAbsent:  "Some nodes lack the change",
+	client.CodeFailuresRose: "Failures rose during the trial",
+	client.CodeNotWorking:   "Nodes report a problem",
+}
+
+// warningsAfter words the result of a published change.
+func (s *Session) warningsAfter(ctx context.Context, c *client.Change) (warnings []Warning) {
+	if now, err := s.API.Change(ctx, c.ID); err == nil { // a long poll omits the nodes' problems
+		c = now
+	}
+	for _, said := range c.Result {
+		if said.NeedsAttention() || said.Code == client.CodePartlyLive {
+			summary := cmp.Or(summaries[said.Code], "Check the published change")
+			warnings = append(warnings, Warning{summary, fmt.Sprintf("Change %s: %s", c.ID, said)})
+		}
+	}
+	return warnings
 }
 
 // awaitRollback follows a change after a trial in which failures rose, and returns its last known state.

@@ -286,11 +286,11 @@ func (a *Publisher) Publish(ctx context.Context, c *client.Client, f ApplyFlags,
 		})
 	}
 	if a.IsBrief() && result.Applied {
-		res := liveResult{version: result.Version, change: result.Change}
+		res := liveResult{version: result.Version, change: result.Change, ofRequest: result.Result}
 		if f.How.wait {
 			return a.waitAndConclude(ctx, c, res, result.Generation, f.How.timeout)
 		}
-		a.printLive(res, "")
+		a.printLive(res, uncounted)
 		return nil
 	}
 	if a.JSON {

@@ -11,11 +11,10 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
+	"github.com/guardyn-edge/guardyn/controlplane/result"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
-	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 )
 
 func (a *Publisher) ChangeCommand() *cobra.Command {
@@ -131,8 +130,10 @@ func (a *Publisher) changeShowCommand() *cobra.Command {
 		for _, p := range reasonOf(ch).Errors {
 			a.Printf("%-10s %s\n", "problem", p.String())
 		}
-		for _, warning := range ch.Warnings {
-			a.Printf("%-10s %s\n", "warning", warning)
+		for _, s := range ch.Result {
+			if s.Kind == client.StatementWarning && !isReportOfNodes(s) {
+				a.Printf("%-10s %s\n", "warning", a.words(s))
+			}
 		}
 		a.Write(effectLines(reasonOf(ch).Effects))
 		for _, line := range a.itemsOf(ctx, c, ch) {
@@ -152,7 +153,7 @@ func (a *Publisher) noteAftermath(ctx context.Context, c *client.Client, ch *cli
 	case ch.Undone:
 		a.Notef("gdn history --zone %s shows who undid it, and why\n", ch.Zones[0])
 	case ch.State == client.ChangeServed, ch.State == client.ChangePublished:
-		a.warnProblems(ctx, ownProblems(c), ch.Zones, liveResult{version: ch.Version, change: ch})
+		a.warnProblems(ctx, c, ownProblems(c), ch.Zones, liveResult{version: ch.Version, change: ch})
 	}
 }
 
@@ -283,21 +284,12 @@ func changeState(ch *client.Change) string {
 	countsNodes := !ch.Undone && (ch.State == client.ChangeServed || ch.State == client.ChangePublished)
 	lacksNodes := ch.State == client.ChangeQueued && reasonOf(ch).Code == "cohort_unreachable"
 	if ch.Absent != nil && (countsNodes || lacksNodes) {
-		text += " (absent: " + describe.Absence(ch.Absent) + ")"
+		text += " (absent: " + result.AbsenceText(ch.Absent) + ")"
 	}
-	if countsNodes && undoMissesHeldNode(ch) {
-		text += "; if a node stays on hold, run gdn node release on it"
+	if delivery := deliveryOf(ch); countsNodes && len(delivery) > 1 && delivery[1].Remedy != nil {
+		text += "; " + delivery[1].Remedy.Text + " with " + strings.Join(delivery[1].Remedy.Commands, " && ")
 	}
 	return text
-}
-
-// undoMissesHeldNode reports whether ch is an undo that has not ended every hold. It never ends one that
-// holds back other changes too.
-func undoMissesHeldNode(ch *client.Change) bool {
-	if ch.Kind != "revert" || ch.Absent == nil {
-		return false
-	}
-	return slices.ContainsFunc(ch.Absent.Nodes, func(n client.AbsentNode) bool { return n.Presence == string(nodeproto.Held) })
 }
 
 // reasonOf returns the reason of a change, which is zero if it has none.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -66,6 +65,7 @@ func (w *changeWait) awaitBake(ctx context.Context) error {
 func (a *Publisher) noteWrites(ch *client.Change) {
 	if ch.Writes != "" && !a.JSON {
 		a.Notef("note: %s\n", safetext.Terminal(ch.Writes))
+		a.writesShown = true
 	}
 }
 
@@ -148,37 +148,4 @@ func (w *changeWait) retryHint(ctx context.Context) string {
 		hints = append(hints, "the edits of "+e.Zone+" are still saved; "+retry)
 	}
 	return strings.Join(hints, "\n")
-}
-
-// oldOriginNote says what can return to an origin that the change has left, or returns "".
-func (a *Publisher) oldOriginNote(res liveResult) string {
-	var impact *evidence.Impact
-	if a.reviewed != nil {
-		impact = a.reviewed.Impact
-	}
-	period := "until the bake ends, by default for 30 minutes"
-	bakes := res.method() == client.MethodTrial || res.method() == client.MethodWatched
-	if r := res.rollout; r != nil && r.Evidence != nil {
-		// That replay is of the whole version, in which only a colleague may have moved a site.
-		isMove := res.change != nil && res.change.Writes != ""
-		if isMove || !res.sharesVersion() {
-			impact = cmp.Or(impact, r.Evidence.Impact)
-		}
-		bakes = r.Evidence.Bake != nil
-		if bakes {
-			minutes := math.Ceil(time.Until(r.Evidence.Bake.Until).Minutes())
-			period = "for " + cmdutil.Count(max(int(minutes), 1), "minute")
-		}
-	}
-	isUndo := res.change != nil && res.change.Reverts != "" // its bake only reports
-	if !bakes || isUndo || !evidence.LeavesOrigin(impact) {
-		return ""
-	}
-	if ch := res.change; ch != nil && ch.Bake != nil && !ch.Bake.RollbackUntil.Equal(ch.Bake.Until) {
-		if ch.Unsettled {
-			return "keep the old origin running; nodes may return to it " + UntilMoment(ch.Bake.RollbackUntil)
-		}
-		return "keep the old origin running in case you undo this; if the new one does worse, nodes only warn"
-	}
-	return "keep the old origin running " + period + "; nodes return to it if the new one does worse"
 }

@@ -221,10 +221,8 @@ func (w *changeWait) conclude(ctx context.Context, follow bool, ch **client.Chan
 	}
 	*ch = w.change
 	err = w.finish(ctx, result, err)
-	if err == nil && w.a.Verbose && !w.a.JSON && !w.a.warningsShown {
-		for _, warning := range w.a.unshownWarnings(w.change) {
-			w.a.Notef("warning: %s\n", warning)
-		}
+	if err == nil && w.a.Verbose && !w.a.JSON {
+		w.a.printStatements(w.change, "warning", func(s client.Statement) bool { return s.Kind == client.StatementWarning && !isReportOfNodes(s) })
 	}
 	return err
 }
@@ -233,7 +231,7 @@ func (w *changeWait) conclude(ctx context.Context, follow bool, ch **client.Chan
 func (w *changeWait) finish(ctx context.Context, result any, err error) error {
 	if err = w.a.finishChange(ctx, w.c, w.change, result, err); err == nil && w.change != nil && w.change.State == client.ChangeServed {
 		w.a.awaitVisitors(ctx, liveResult{change: w.change})
-		w.a.warnProblems(ctx, ownProblems(w.c), w.change.Zones, liveResult{version: w.change.Version, change: w.change})
+		w.a.warnProblems(ctx, w.c, ownProblems(w.c), w.change.Zones, liveResult{version: w.change.Version, change: w.change})
 	}
 	return err
 }
@@ -264,7 +262,7 @@ func (a *Publisher) finishChange(ctx context.Context, c *client.Client, ch *clie
 		a.concludeChange(ctx, c, ch)
 	default:
 		outcome := fmt.Sprintf("change %s is %s", shortid.Of(ch.ID), changeState(ch))
-		a.noteOtherRises(ch.OthersFailed)
+		a.printStatements(ch, "note", func(s client.Statement) bool { return s.Code == client.CodeOthersFailed })
 		if ch.FailuresRose != "" {
 			a.undoID = ch.ID // a command that only waits has not set it
 			a.printRises(outcome, ch.FailuresRose)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
 	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/controlplane/result"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
@@ -282,7 +282,7 @@ func (n *nowEdit) concludeUnchanged(ctx context.Context) error {
 			return cmdutil.Hint(behind, "gdn status shows the state of the nodes; repeat the command to check again")
 		}
 		if d.Serving < d.Nodes {
-			n.a.Notef("note: it is live on %d of %s; absent: %s\n", d.Serving, cmdutil.Count(d.Nodes, "node"), describe.Absence(d.Absent))
+			n.a.Notef("note: it is live on %d of %s; absent: %s\n", d.Serving, cmdutil.Count(d.Nodes, "node"), result.AbsenceText(d.Absent))
 		}
 	}
 	if n.a.JSON {

@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
+	"github.com/guardyn-edge/guardyn/controlplane/result"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/protocol/problem"
@@ -119,14 +120,18 @@ func (a *Publisher) fixLines(fix remedy.Offer) (lines []string) {
 	return lines
 }
 
-// warnProblems prints the runtime problems of some zones, or of all that the caller may see. The
-// change is live in any case, so an error only causes a note. It also prints the overlaps of releases
-// that began with its version.
-func (a *Publisher) warnProblems(ctx context.Context, read func(context.Context) (*client.RuntimeProblems, error), zones []string, res liveResult) {
+// warnProblems prints what nodes report after a publication: their problems, and the overlaps of releases
+// that began with its version. It is about some zones, or about all that the caller may see. The change
+// is live in any case, so an error only causes a note.
+func (a *Publisher) warnProblems(ctx context.Context, c *client.Client, read func(context.Context) (*client.RuntimeProblems, error), zones []string, res liveResult) {
+	if ch := res.change; ch != nil && ch.Result != nil && len(zones) > 0 && !a.Verbose {
+		a.warnProblemsOf(ctx, c, ch.ID)
+		return
+	}
 	list, err := read(ctx)
 	if e := cmdutil.RefusalOf(err); err != nil {
 		if !e.NothingHere() { // the route is hidden from an operator without a role
-			a.Notef("could not check whether the published zones work: %s\n", safetext.Terminal(err.Error()))
+			a.noteUnknownProblems(err)
 		}
 		return
 	}
@@ -134,18 +139,39 @@ func (a *Publisher) warnProblems(ctx context.Context, read func(context.Context)
 		list.Items = slices.DeleteFunc(list.Items, func(p client.RuntimeProblem) bool { return !slices.Contains(zones, p.Zone) })
 		list.Omitted = 0
 	}
-	if res.change != nil && !a.Verbose {
-		if others := withoutOtherSites(list, res.change); others != "" {
-			a.Notef("note: %s\n", safetext.Terminal(others))
-		}
-	}
 	for _, o := range list.Overlaps {
 		isConcerned := len(zones) == 0 || slices.Contains(zones, o.Zone)
 		if isConcerned && o.Version == res.version {
-			a.Notef("  %s\n", describe.OverlapWithPurge(o))
+			a.Notef("  %s\n", a.words(result.Overlap(o)))
 		}
 	}
 	a.PrintProblems(a.Notef, list, ProblemsAfterChange)
+}
+
+// warnProblemsOf is warnProblems for the hosts that one change can affect, which its result covers.
+func (a *Publisher) warnProblemsOf(ctx context.Context, c *client.Client, id string) {
+	ch, err := c.Change(ctx, id)
+	if err != nil {
+		a.noteUnknownProblems(err)
+		return
+	}
+	list := &client.RuntimeProblems{Nodes: ch.Nodes}
+	for _, s := range ch.Result {
+		switch {
+		case s.Problem != nil:
+			list.Items = append(list.Items, *s.Problem)
+			list.Nodes = max(list.Nodes, s.Problem.Nodes) // a held node reports too
+		case s.Code == client.CodeReleaseOverlap:
+			a.Notef("  %s\n", a.words(s))
+		case isReportOfNodes(s):
+			a.Notef("note: %s\n", a.words(s))
+		}
+	}
+	a.PrintProblems(a.Notef, list, ProblemsAfterChange)
+}
+
+func (a *Publisher) noteUnknownProblems(err error) {
+	a.Notef("could not check whether the published zones work: %s\n", safetext.Terminal(err.Error()))
 }
 
 // WarnOfSilentNodes says that some nodes have no contact, if so, because their problems are unknown.

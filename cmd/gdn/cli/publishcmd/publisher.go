@@ -26,8 +26,8 @@ type Publisher struct {
 	reviewed *client.Plan
 	// inDoubt means that requests may fail under that plan. See awaitVisitors.
 	inDoubt bool
-	// editsShown and warningsShown mean that the output already has these parts of the change.
-	editsShown, warningsShown bool
+	// These fields mean that the output already has those parts of the change.
+	editsShown, warningsShown, writesShown bool
 	// alternatives holds the ways on from a refusal that follow its own hint.
 	alternatives []string
 }

@@ -236,7 +236,7 @@ func (a *Publisher) followRollback(ctx context.Context, c *client.Client, target
 // concludeRollback prints the brief output of a live rollback, and waits for the nodes if f requests that.
 func (a *Publisher) concludeRollback(ctx context.Context, c *client.Client, target, result *client.RollbackResult, f rollbackFlags) (err error) {
 	a.printRollbackEdits(ctx, c, target, result)
-	res := liveResult{version: result.Version, change: result.Change, rollout: result.Rollout}
+	res := liveResult{version: result.Version, change: result.Change, rollout: result.Rollout, ofRequest: result.Result}
 	if f.how.wait {
 		err = a.waitAndConclude(ctx, c, res, result.Generation, f.how.timeout)
 	} else {

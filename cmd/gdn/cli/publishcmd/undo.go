@@ -194,9 +194,7 @@ func (a *Publisher) confirmTarget(ctx context.Context, preview *client.UndoResul
 // printUndoPlan prints the change that a dry run has selected, and what undoes it.
 func (a *Publisher) printUndoPlan(ctx context.Context, c *client.Client, preview *client.UndoResult, f undoFlags) error {
 	ch := preview.Target
-	if whole, err := c.Change(ctx, ch.ID); err == nil { // a version without a change has no counts
-		defer a.noteWrites(whole)
-	}
+	defer a.noteWrites(ch)
 	if reverts := preview.Action == client.UndoRevert && !f.DryRun; reverts && a.goesAheadBriefly(preview.Plan, f.Accept) {
 		a.Printf("undoing %s\n", changeHeading(ch))
 		if preview.Detail != "" {

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
+	"github.com/guardyn-edge/guardyn/controlplane/result"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -86,7 +87,7 @@ func arrivalOf(nodes []client.Node, p published, ro *client.Rollout, changed fun
 // NoteAbsent names the nodes that a result does not cover. absent may be nil.
 func (a *Publisher) NoteAbsent(absent *client.Absence) {
 	if absent != nil {
-		a.Notef("  absent: %s\n", describe.Absence(absent))
+		a.Notef("  absent: %s\n", result.AbsenceText(absent))
 	}
 }
 
@@ -127,13 +128,7 @@ func (a *Publisher) waitForNodes(ctx context.Context, c *client.Client, p publis
 
 // waitAndConclude is like waitForNodes, and then prints the brief result.
 func (a *Publisher) waitAndConclude(ctx context.Context, c *client.Client, res liveResult, generation uint64, timeout time.Duration) error {
-	err := a.awaitArrival(ctx, c, res, generation, timeout, func(serving int) {
-		if serving == uncounted {
-			a.printLive(res, "")
-		} else {
-			a.printLive(res, onNodes(serving, serving))
-		}
-	})
+	err := a.awaitArrival(ctx, c, res, generation, timeout, func(serving int) { a.printLive(res, serving) })
 	if err != nil { // the version is still live
 		a.printHowToUndo()
 	}
@@ -155,7 +150,7 @@ func (a *Publisher) awaitArrival(ctx context.Context, c *client.Client, res live
 		nodes, err := nodesInHistory(deadline, c, p)
 		if problem, ok := errors.AsType[*client.Error](err); ok && problem.NothingHere() {
 			arrived(uncounted)
-			a.warnProblems(ctx, ownProblems(c), a.zonesOfConcern(), res)
+			a.warnProblems(ctx, c, ownProblems(c), a.zonesOfConcern(), res)
 			return nil
 		}
 		if err == nil {
@@ -187,7 +182,7 @@ func (a *Publisher) awaitArrival(ctx context.Context, c *client.Client, res live
 				if state.serving > 0 {
 					a.awaitVisitors(ctx, liveResult{rollout: ro})
 				}
-				a.warnProblems(ctx, c.AllProblems, a.zonesOfConcern(), res)
+				a.warnProblems(ctx, c, c.AllProblems, a.zonesOfConcern(), res)
 				return nil
 			}
 			a.WaitProgress(waitLine(state.serving+len(behind), behind, p.version, time.Since(began)))

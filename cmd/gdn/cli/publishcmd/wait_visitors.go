@@ -22,7 +22,7 @@ const visitorWait = 500 * time.Millisecond
 // visitor. So a publication gets visitorWait if its checks have left a doubt and it had no trial.
 func (a *Publisher) awaitVisitors(ctx context.Context, res liveResult) {
 	hasWarnings := res.change != nil && len(res.change.Warnings) > 0
-	if (a.inDoubt || hasWarnings) && res.method() != client.MethodTrial {
+	if (a.inDoubt || hasWarnings) && !res.hadTrial() {
 		wait.Sleep(ctx, visitorWait)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
+	"github.com/guardyn-edge/guardyn/controlplane/result"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/protocol/problem"
@@ -136,7 +137,7 @@ func (a *Commands) noteOverlaps(ctx context.Context, c *client.Client, s *client
 	}
 	for _, o := range reported.Overlaps {
 		if o.Host == s.Host {
-			a.Notef("%s\n", describe.OverlapWithPurge(o))
+			a.Notef("%s\n", safetext.Terminal(result.Overlap(o).String()))
 		}
 	}
 }

@@ -1,13 +1,9 @@
 package describe
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 )
 
@@ -27,32 +23,6 @@ func AbsentAmong(nodes []client.Node) *client.Absence {
 		return nil
 	}
 	return &client.Absence{Count: len(absent), Nodes: absent}
-}
-
-// maxNamedAbsent limits the nodes that Absence describes.
-const maxNamedAbsent = 5
-
-// Absence returns a text such as "n3 is silent and last served v3", or "" if a is nil.
-func Absence(a *client.Absence) string {
-	if a == nil {
-		return ""
-	}
-	var parts []string
-	for _, n := range a.Nodes[:min(len(a.Nodes), maxNamedAbsent)] {
-		text := cmp.Or(n.Name, "one node") + " " + nodeproto.Presence(n.Presence).Phrase()
-		switch held := n.Presence == string(nodeproto.Held); {
-		case held && n.Serves != "":
-			text += " and serves " + n.Serves
-		case held: // its stored report may lack the hold
-			text += fmt.Sprintf(" and lacks some edits after v%d", n.Version)
-		case n.Serves != "":
-			text += " and last served " + n.Serves
-		case n.Version != 0:
-			text += fmt.Sprintf(" and last served v%d", n.Version)
-		}
-		parts = append(parts, text)
-	}
-	return strings.Join(plural.WithRest(parts, a.Count), "; ")
 }
 
 // IsHeld reports whether n is on hold.

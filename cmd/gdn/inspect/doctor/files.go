@@ -7,7 +7,8 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
+	"github.com/guardyn-edge/guardyn/controlplane/result"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/protocol/problem"
 	"github.com/guardyn-edge/guardyn/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -64,8 +65,9 @@ func (h *host) hasPage(ctx context.Context, v visit, suffix string) bool {
 func (z *zoneRun) addOverlaps(r *Report, all []client.ReleaseOverlap, name zone.Name) {
 	for _, o := range all {
 		if z.concerns(name, o.Host) {
-			s := OK.saying("%s", describe.OverlapWithPurge(o))
-			s.plainObserved = describe.Overlap(o) + "; a purge of the site ends that"
+			overlap := result.Overlap(o)
+			s := OK.saying("%s", safetext.Terminal(overlap.String()))
+			s.plainObserved = safetext.Terminal(overlap.Message) + "; a purge of the site ends that"
 			r.add("release", s)
 		}
 	}

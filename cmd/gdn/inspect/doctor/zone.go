@@ -12,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
+	"github.com/guardyn-edge/guardyn/controlplane/result"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/protocol/problem"
@@ -334,7 +335,7 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 	case d.Serving < d.Nodes:
 		return z.askOperator(Warning.saying("the zone is published, but only %s serve it", served), "check the nodes")
 	case d.Absent != nil:
-		return z.askOperator(Warning.saying("everything saved is published on %s, but %s", served, describe.Absence(d.Absent)), "check the nodes")
+		return z.askOperator(Warning.saying("everything saved is published on %s, but %s", served, result.AbsenceText(d.Absent)), "check the nodes")
 	}
 	return OK.saying("everything saved is published on %s", served)
 }

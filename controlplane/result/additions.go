@@ -1,4 +1,4 @@
-package publishcmd
+package result
 
 import (
 	"maps"
