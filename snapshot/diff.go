@@ -86,6 +86,7 @@ type zoneDiff struct {
 	old, new *zone.Zone
 	sites    *zonediff.Sites
 	site     string // the one that the current object belongs to, if any
+	current  zonediff.Object
 	names    *servedNames
 	lost     int // records
 }
@@ -104,7 +105,7 @@ func diffZone(old, new *zone.Zone) ZoneChange {
 	d.Lines = slices.Grow(d.Lines, count)
 	d.sites = zonediff.SitesOf(new.Name, objects, func() zonediff.Prefixes { return zonediff.PrefixesIn(old, new) })
 	for _, edits := range objects {
-		d.site = d.sites.HostOf(edits)
+		d.site, d.current = d.sites.HostOf(edits), edits[0].Object
 		d.object(edits)
 	}
 	d.warnOfMassLoss()
@@ -116,7 +117,11 @@ func (d *zoneDiff) line(kind string, disruptive bool, format string, args ...any
 }
 
 func (d *zoneDiff) add(kind string, disruptive bool, text string) {
-	d.Lines = append(d.Lines, Line{Kind: kind, Text: text, Disruptive: disruptive, Site: d.site})
+	line := Line{Kind: kind, Text: text, Disruptive: disruptive, Site: d.site}
+	if disruptive && d.site == "" && d.current.Name != "" {
+		line.Subject = d.current.Title()
+	}
+	d.Lines = append(d.Lines, line)
 	d.Disruptive = d.Disruptive || disruptive
 }
 

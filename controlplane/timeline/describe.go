@@ -43,6 +43,35 @@ func Lines(z plan.ZoneChange, known Prefixes) []string {
 	return append([]string{describeZone(z)}, zonediff.OutlineOf(z.Name, ofSites, known).Lines()...)
 }
 
+// Mark starts a line of MarkedLines whose edits can interrupt traffic.
+const Mark = "! "
+
+// MarkedLines is like Lines, with the marks of the plan. One that concerns the whole zone goes on the first line.
+func MarkedLines(z plan.ZoneChange, known Prefixes) []string {
+	if !z.Disruptive {
+		return Lines(z, known)
+	}
+	disruptive := map[string]bool{}
+	for _, l := range z.Lines {
+		if l.Disruptive {
+			disruptive[cmp.Or(l.Site, l.Subject)] = true
+		}
+	}
+	lines, marks := Lines(z, known), 0
+	if z.Action == snapshot.ActionChange {
+		for i, subject := range outlineOf(z, known).Subjects() {
+			if disruptive[subject] {
+				lines[i] = Mark + lines[i]
+				marks++
+			}
+		}
+	}
+	if marks == 0 && len(lines) > 0 {
+		lines[0] = Mark + lines[0]
+	}
+	return lines
+}
+
 func outlineOf(z plan.ZoneChange, known Prefixes) *zonediff.Outline {
 	objects, unreadable := editsOfObjects(z.Objects)
 	o := zonediff.OutlineOf(z.Name, objects, known)

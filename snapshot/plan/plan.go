@@ -59,6 +59,9 @@ type ZoneChange struct {
 	ObjectsOmitted bool `json:"objects_omitted,omitzero"`
 	// EditedBy lists who has edited the zone since it was last published.
 	EditedBy []string `json:"edited_by,omitempty"`
+	// Colleagues lists those of them whose edits are not the caller's own. It names another token of the
+	// caller's user by its ID.
+	Colleagues []string `json:"colleagues,omitempty" doc:"The other users, and the caller's other tokens, whose saved edits the plan has."`
 }
 
 // ObjectChange is an object, or the records of one name and type, before and after a change. An
@@ -79,6 +82,7 @@ type Line struct {
 
 	Site    string `json:"site,omitempty" doc:"The host of the site that the line belongs to. Without a summary, the line only follows from the site's other lines."`
 	Summary string `json:"summary,omitempty" doc:"What to show to people in place of text, in the words of the history."`
+	Subject string `json:"subject,omitempty" doc:"For a disruptive line that has no site, the name or object that it edits."`
 }
 
 // Values of ZoneChange.Action, in the order in which a plan lists them.

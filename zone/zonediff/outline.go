@@ -89,6 +89,9 @@ func (o *Outline) Add(subject string, phrases ...string) {
 	o.phrases[subject] = all
 }
 
+// Subjects returns the subject of each of the Lines.
+func (o *Outline) Subjects() []string { return o.subjects }
+
 // Lines returns a line for each subject, with its full name. Control characters are escaped.
 func (o *Outline) Lines() []string {
 	apex := o.Apex.String()

@@ -45,18 +45,27 @@ func (a *Publisher) printEditedZones(ctx context.Context, c *client.Client, zone
 }
 
 // editLines describes the first edited sites and records of zones, and counts the rest.
-func editLines(ctx context.Context, c *client.Client, zones []plan.ZoneChange) (lines []string) {
+func editLines(ctx context.Context, c *client.Client, zones []plan.ZoneChange) []string {
+	return describeZones(ctx, c, zones, timeline.Lines)
+}
+
+// describeZones is editLines with the lines that linesOf returns for a zone.
+func describeZones(ctx context.Context, c *client.Client, zones []plan.ZoneChange, linesOf func(plan.ZoneChange, timeline.Prefixes) []string) (lines []string) {
 	for _, z := range zones {
 		var prefixes timeline.Prefixes
 		if len(lines) < MaxEditLines && timeline.NeedsPrefixes(z) {
 			prefixes = sitePrefixes(ctx, c, z.Name.String())
 		}
-		lines = append(lines, timeline.Lines(z, prefixes)...)
+		lines = append(lines, linesOf(z, prefixes)...)
 	}
-	if more := len(lines) - MaxEditLines; more > 0 {
-		return append(lines[:MaxEditLines], "and "+cmdutil.Count(more, "more edit"))
+	if len(lines) <= MaxEditLines {
+		return lines
 	}
-	return lines
+	rest := "and " + cmdutil.Count(len(lines)-MaxEditLines, "more edit")
+	if slices.ContainsFunc(lines[MaxEditLines:], func(line string) bool { return strings.HasPrefix(line, timeline.Mark) }) {
+		rest = timeline.Mark + rest
+	}
+	return append(lines[:MaxEditLines], rest)
 }
 
 // sitePrefixes returns the path prefixes of a zone's sites, or nil if the caller cannot list them.
@@ -119,12 +128,15 @@ func (a *Publisher) itemsOf(ctx context.Context, c *client.Client, ch *client.Ch
 
 // printBriefPlan prints the edits of a plan that canSummarise, and its warnings.
 func (a *Publisher) printBriefPlan(ctx context.Context, c *client.Client, p *client.Plan) {
-	var mark string
-	if a.Now && p.Disruptive { // the first line stands for the one edit
-		mark = "! "
+	mark, linesOf := "", timeline.MarkedLines
+	if a.Now { // the first line stands for the one edit
+		linesOf = timeline.Lines
+		if p.Disruptive {
+			mark = timeline.Mark
+		}
 	}
 	a.editsShown = true
-	a.Write(mark + strings.Join(editLines(ctx, c, p.Zones), "\n") + "\n")
+	a.Write(mark + strings.Join(describeZones(ctx, c, p.Zones, linesOf), "\n") + "\n")
 	a.warnOfPlan(p)
 }
 
