@@ -57,7 +57,7 @@ func TestPollCoded(t *testing.T) {
 	publishNext := func(svc *controlplane.Plane) {
 		t.Helper()
 		content := fmt.Sprintf("@ 300 TXT \"version %d\"\n", len(payloads))
-		if _, err := svc.Importer().Import(ctx, w.editor, "small.example", strings.NewReader(content), edit.ImportOptions{Replace: true}); err != nil {
+		if _, err := svc.Importer().Import(ctx, w.editor, "small.example", strings.NewReader(content), edit.ImportOptions{Replace: true, YesDelete: true}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := resultOf(svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true})); err != nil {

@@ -110,6 +110,9 @@ type DiscardRequest struct {
 	IfFingerprint string `json:"if_fingerprint,omitempty" doc:"The fingerprint of a dry run. If the edits or an object of the zone have changed since, the response is 412."`
 	// Only is a pointer, so that the request stays comparable.
 	Only *[]string `json:"only,omitzero" doc:"The parts to reset instead of the whole zone. Each is a host, a record set such as 'mail TXT', or an object such as 'ruleset custom'."`
+	// Accept lists the [ImpactEffect.Accept] values of the losses that are intended. IfFingerprint accepts all
+	// those of its dry run.
+	Accept *[]string `json:"accept,omitzero" doc:"The accept values of the effects that are intended. if_fingerprint accepts all those of its dry run."`
 }
 
 // RestoreRequest is a request to load a zone from an earlier version.
@@ -132,6 +135,8 @@ type RestoreResult struct {
 	Notes []string `json:"notes,omitempty"`
 	// Warnings says what a discard takes from others.
 	Warnings []string `json:"warnings,omitempty" doc:"The colleagues whose saved edits a discard drops, the waiting changes that it makes fail, and the protections that the remaining edits lose."`
+	// Effects has an entry for each of the warnings. A discard needs consent to them.
+	Effects []ImpactEffect `json:"effects,omitempty" doc:"The same losses as effects. Without consent to them, the discard fails with consent_required."`
 	// SafeParts is a value for DiscardRequest.Only that loses no protection.
 	SafeParts []string `json:"safe_parts,omitempty" doc:"If the remaining edits lose a protection, the parts of a larger discard that loses none."`
 	// Saved is false for a dry run, or if there are no edits.

@@ -65,6 +65,10 @@ type ImportOptions struct {
 	// IfFingerprint, if set, fails the import with 412 unless it makes the edits of the dry run that
 	// returned it. Unlike IfRevision, it ignores dynamic updates of other record sets.
 	IfFingerprint string
+	// Removing more than 30% of the records needs YesDelete, IfFingerprint, or the [ImpactEffect.Accept] value
+	// of that effect in Accept. The latter is a pointer so that the options stay comparable.
+	YesDelete bool
+	Accept    *[]string
 }
 
 // ImportResult counts the records affected by an import or its dry run. Updated counts records

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -30,6 +31,17 @@ func (c *Client) Zone(ctx context.Context, zone string) (*Zone, error) {
 // DeleteZone deletes a zone and everything in it.
 func (c *Client) DeleteZone(ctx context.Context, zone string) error {
 	return c.delete(ctx, path("v1", "zones", zone), WriteOptions{})
+}
+
+// DeleteZoneAccepting is like [Client.DeleteZone], with the [ImpactEffect.Accept] values of intended effects.
+// Deleting an unpublished zone needs them if colleagues have edited it.
+func (c *Client) DeleteZoneAccepting(ctx context.Context, zone string, accept []string) error {
+	q := url.Values{}
+	if len(accept) > 0 {
+		q.Set("accept", strings.Join(accept, ","))
+	}
+	_, err := c.conn.Do(ctx, httpapi.Request{Method: http.MethodDelete, Path: path("v1", "zones", zone), Query: q}, nil)
+	return err
 }
 
 // Records lists a zone's records by name, type and content.

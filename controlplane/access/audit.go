@@ -62,6 +62,7 @@ func (s *AuditLog) Entry(p model.Principal, ws, action, target string) model.Aud
 		Action: action, Target: target, Outcome: model.OutcomeOf(nil),
 	}
 	*model.EntryHolders(&a) = model.HoldersOf(p)
+	*model.EntryCredential(&a) = model.CredentialOf(p)
 	return a
 }
 

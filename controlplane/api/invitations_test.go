@@ -110,7 +110,7 @@ func TestIssuedTokensNameTheirIssuer(t *testing.T) {
 	p.expect("again", `POST /v1/zones {"name":"example.net"}`, 201)
 	p.expect("admin", "GET /v1/audit?limit=1&actor=two@example.com", 200, "three@example.com (token issued by two@example.com via admin@example.com)")
 
-	p.issue("operator", `POST /v1/members/editor@example.com/tokens {"name":"deploy","scope":{"actions":["edit","publish"]}}`)
+	p.issue("operator", `POST /v1/members/editor@example.com/tokens {"name":"deploy","scope":{"actions":["publish"]}}`)
 	p.expect("deploy", `POST /v1/config/apply {"scope":{"zones":["example.com"]}}`, 200)
 	p.expect("viewer", "GET /v1/changes", 200, `"author":"editor@example.com (token issued by operator@example.com)"`)
 }

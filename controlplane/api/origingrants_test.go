@@ -88,7 +88,7 @@ func TestSharedPrivateOriginNeedsAnOperator(t *testing.T) {
 		"scope":{"zones":["example.net"],"actions":["edit","publish"]}}`)
 
 	p.expect("deploy", `POST /v1/zones/example.net/changes {"operations":[{"op":"add","name":"www","type":"A","contents":["10.0.0.5"],"proxied":true}]}`, 422, "origin_shared", "!Acme", "!example.com")
-	p.expect("stranger", putOrigin("example.net", "10.0.0.5:81"), 200)
+	p.expect("deploy", putOrigin("example.net", "10.0.0.5:81"), 200)
 	p.expect("deploy", apply, 200)
 	for _, address := range []string{"10.0.0.5:80", "[::ffff:10.0.0.5]:80"} {
 		p.expect("stranger", putOrigin("example.net", address), 200)
@@ -98,13 +98,13 @@ func TestSharedPrivateOriginNeedsAnOperator(t *testing.T) {
 
 	// Once it is live, the workspace can go on publishing.
 	p.expect("operator", apply, 200, mark)
-	p.expect("stranger", `POST /v1/zones/example.net/records {"name":"note","type":"TXT","content":"later"}`, 201)
+	p.expect("deploy", `POST /v1/zones/example.net/records {"name":"note","type":"TXT","content":"later"}`, 201)
 	p.expect("deploy", apply, 200, "!"+mark)
 
 	// A grant is the operator's approval.
 	p.expect("editor", putOrigin("example.com", "10.0.0.6:80"), 200)
 	p.publish("third")
-	p.expect("stranger", putOrigin("example.net", "10.0.0.6:80"), 200)
+	p.expect("deploy", putOrigin("example.net", "10.0.0.6:80"), 200)
 	p.expect("deploy", apply, 422, "origin_shared")
 	p.expect("operator", `POST /v1/origin-grants {"range":"10.0.0.6","workspaces":["Acme","Other"]}`, 200)
 	p.expect("deploy", apply, 200)

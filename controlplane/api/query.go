@@ -85,6 +85,8 @@ func queryParameters() map[string]parameter {
 		"to":           {"The version to compare it with.", counter},
 		"topic":        {"The kind of change to wait for. Use \"head\" for rollout decisions.", text},
 
+		"yes_delete":     {"Let an import remove more than 30% of the records.", yes},
+		"accept":         {"The accept values of the effects that are intended, separated by commas.", text},
 		"if_fingerprint": {"The fingerprint of a dry run. Any other edits fail with 412.", text},
 	}
 }

@@ -206,6 +206,7 @@ func (h *Handler) apply(c *call, in client.ApplyRequest) (*client.ApplyResult, e
 		ExpectedContentHash: in.ExpectedContentHash, HoldBroken: in.HoldBroken, DryRun: in.DryRun, IdempotencyKey: key,
 		Rollout: rolloutRequest(in.Rollout),
 		Queue:   in.Queue, AcceptRolledBack: in.AcceptRolledBack, Safe: in.Safe, Accept: model.Given(in.Accept, nil),
+		Unreviewed: in.Unreviewed, NoTrial: in.NoTrial, Async: in.Async,
 	}
 	res, queued, err := h.plane.Publish().Applier.Submit(ctx, c.principal, request)
 	if err != nil {
@@ -226,6 +227,9 @@ func (h *Handler) apply(c *call, in client.ApplyRequest) (*client.ApplyResult, e
 	out := &client.ApplyResult{
 		Applied: res.Applied, Reason: res.Reason, Version: res.Version, Generation: res.Generation,
 		ContentHash: res.ContentHash, Zones: res.Zones, Plan: planOf(res.Plan, nil), Rollout: c.proposed(res.Rollout), Absent: c.absence(),
+	}
+	if len(res.Effects) > 0 {
+		out.Plan.Impact = &client.Impact{Harmful: true, Effects: res.Effects}
 	}
 	if queued != nil {
 		c.accepted, out.Change = c.accepted || res.Reason == publish.ReasonQueued, changeOf(h.plane.Publish().Changes.Receipt(ctx, c.principal, queued))

@@ -60,7 +60,9 @@ func (h *Handler) historyRoutes() []*route {
 			if in.Only != nil && len(*in.Only) == 0 { // an empty selection must not mean everything
 				return nil, model.Malformed("", "only", "malformed", "name at least one part, or omit the field to reset the whole zone")
 			}
-			return restore(c, history.LoadRequest{DryRun: in.DryRun, Fingerprint: in.IfFingerprint, Parts: model.Given(in.Only, nil)})
+			return restore(c, history.LoadRequest{
+				DryRun: in.DryRun, Fingerprint: in.IfFingerprint, Parts: model.Given(in.Only, nil), Accept: model.Given(in.Accept, nil),
+			})
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/restore", access: forUsers, role: "editor", scope: scopeEdit, slow: true,
@@ -162,10 +164,14 @@ func restoreResultOf(r *history.Restored) *client.RestoreResult {
 	for i := range edits.Zones {
 		edits.Zones[i].Objects = history.RestoredObjects(r, i)
 	}
-	return &client.RestoreResult{
+	out := &client.RestoreResult{
 		Version: r.Version, Zones: edits.Zones, Notes: r.Notes, Saved: r.Saved, Fingerprint: r.Fingerprint(),
-		Warnings: history.DiscardWarnings(r), SafeParts: history.SafeParts(r),
+		Effects: history.DiscardLosses(r), SafeParts: history.SafeParts(r),
 	}
+	for _, e := range out.Effects {
+		out.Warnings = append(out.Warnings, e.After)
+	}
+	return out
 }
 
 // zoneStatesOf converts the states of one workspace's zones. own says whether that is the reader's.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -43,9 +44,10 @@ func (h *Handler) zoneRoutes() []*route {
 			return zoneOf(z), err
 		}),
 		remove(route{
-			pattern: "/v1/zones/{zone}", access: forUsers, role: "editor", scope: scopeEdit, summary: "Delete a zone and its contents",
+			pattern: "/v1/zones/{zone}", access: forUsers, role: "editor", scope: scopeEdit, query: []string{"accept"}, slow: true,
+			summary: "Delete a zone and its contents",
 		}, func(c *call) error {
-			return h.plane.Edit().Zones.DeleteZone(c.r.Context(), c.principal, c.param("zone"))
+			return h.plane.History().ZoneHistory.Delete(c.r.Context(), c.principal, c.param("zone"), c.acceptedEffects())
 		}),
 		read(route{
 			pattern: "/v1/zones/{zone}/records", access: forUsers, role: "viewer", scope: scopeRead,
@@ -60,7 +62,7 @@ func (h *Handler) zoneRoutes() []*route {
 		}),
 		{
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/import", access: forUsers, role: "editor", scope: scopeEdit,
-			query:   []string{"replace", "dry_run", "strict", "create", "if_fingerprint"},
+			query:   []string{"replace", "dry_run", "strict", "create", "if_fingerprint", "yes_delete", "accept"},
 			summary: "Import a zone file (RFC 1035 §5) or a provider's export, all or nothing",
 			inType:  "text/dns", limit: maxImportBody, out: reflect.TypeFor[client.ImportReport](), status: http.StatusOK, conditional: true,
 			serve: h.importZone,
@@ -71,6 +73,11 @@ func (h *Handler) zoneRoutes() []*route {
 			outType: "text/dns", status: http.StatusOK, serve: h.exportZone,
 		},
 	}
+}
+
+// acceptedEffects returns the values in the accept parameter.
+func (c *call) acceptedEffects() []string {
+	return strings.FieldsFunc(c.args["accept"], func(r rune) bool { return r == ',' })
 }
 
 func (h *Handler) listRecords(c *call) (client.Page[client.Record], error) {
@@ -92,8 +99,9 @@ func (h *Handler) listRecords(c *call) (client.Page[client.Record], error) {
 }
 
 func (h *Handler) importZone(c *call) error {
-	o := edit.ImportOptions{IfRevision: c.condition.revision, IfFingerprint: c.args["if_fingerprint"]}
-	for name, flag := range map[string]*bool{"replace": &o.Replace, "dry_run": &o.DryRun, "strict": &o.Strict, "create": &o.Create} {
+	o := edit.ImportOptions{IfRevision: c.condition.revision, IfFingerprint: c.args["if_fingerprint"], Accept: c.acceptedEffects()}
+	flags := map[string]*bool{"replace": &o.Replace, "dry_run": &o.DryRun, "strict": &o.Strict, "create": &o.Create, "yes_delete": &o.YesDelete}
+	for name, flag := range flags {
 		var err error
 		if *flag, err = c.flag(name); err != nil {
 			return err
@@ -119,7 +127,7 @@ func (h *Handler) importZone(c *call) error {
 	out := client.ImportReport{
 		ImportResult: client.ImportResult(res.ImportResult), Revision: res.Revision, Notes: res.Notes,
 		Warnings: problemsOf(res.Warnings), Problems: problemsOf(res.Problems),
-		EditsOmitted: res.EditsOmitted, MassRemoval: res.MassRemoval, Fingerprint: res.Fingerprint,
+		EditsOmitted: res.EditsOmitted, MassRemoval: res.MassRemoval, Fingerprint: res.Fingerprint, Effects: res.Effects,
 	}
 	for _, e := range res.Edits {
 		out.Edits = append(out.Edits, client.SyncEdit(e))

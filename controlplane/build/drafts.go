@@ -69,14 +69,14 @@ func (s *Builder) Drafts(ctx context.Context, pre *Preview) (map[zone.ID]model.D
 	return drafts, s.addReviews(ctx, pre, ids, drafts)
 }
 
-// OtherEditors returns the users, except one, who have unpublished edits of some zones. The keys are
+// PendingEditors returns the users who have unpublished edits of some zones. The keys are
 // those of model.DraftEdit.Item.
-func (s *Builder) OtherEditors(ctx context.Context, ids []zone.ID, except string) (map[string][]string, error) {
+func (s *Builder) PendingEditors(ctx context.Context, ids []zone.ID) (map[string][]string, error) {
 	edits, err := s.drafts.DraftEdits(ctx, ids)
 	users := map[string][]string{}
 	for _, id := range ids {
 		for _, e := range edits[id] {
-			if user := e.Holders.User; !e.Published && user != "" && user != except {
+			if user := e.Holders.User; !e.Published && user != "" {
 				users[e.Item] = append(users[e.Item], user)
 			}
 		}
@@ -122,10 +122,12 @@ func itemsBetween(before, after *zone.Zone) (items []string, _ error) {
 
 // editsBetween returns the edits that turned live, which may be nil, into next.
 func editsBetween(live, next *zone.Zone, all []model.DraftEdit) ([]model.DraftEdit, error) {
-	byOthers := slices.ContainsFunc(all, func(e model.DraftEdit) bool { return e.Editor != all[0].Editor || e.Holders != all[0].Holders })
+	byOthers := slices.ContainsFunc(all, func(e model.DraftEdit) bool {
+		return e.Editor != all[0].Editor || e.Holders != all[0].Holders || e.By != all[0].By
+	})
 	mayBeOnlyCeilings := live != nil && live.Ceilings != next.Ceilings
 	if !byOthers && !mayBeOnlyCeilings { // this saves comparing the zones
-		return all[:min(len(all), 1)], nil
+		return newestEdit(all), nil
 	}
 	items, err := itemsBetween(live, next)
 	if live == nil {
@@ -137,6 +139,17 @@ func editsBetween(live, next *zone.Zone, all []model.DraftEdit) ([]model.DraftEd
 		behind = append(behind, index.of(item)...)
 	}
 	return behind, err
+}
+
+// newestEdit returns the edit with the highest revision, if there is any. An unpublished one comes first.
+func newestEdit(all []model.DraftEdit) []model.DraftEdit {
+	if pending := slices.DeleteFunc(slices.Clone(all), func(e model.DraftEdit) bool { return e.Published }); len(pending) > 0 {
+		all = pending
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return []model.DraftEdit{slices.MaxFunc(all, func(a, b model.DraftEdit) int { return cmp.Compare(a.Revision, b.Revision) })}
 }
 
 // editorIndex holds the recorded edits of a zone by item.
@@ -179,12 +192,27 @@ func draftOf(behind, all []model.DraftEdit) model.Draft {
 		return cmp.Or(strings.Compare(a.Editor, b.Editor), slices.Compare(a.Holders.All(), b.Holders.All()))
 	}
 	sorted := slices.SortedFunc(slices.Values(behind), byEditor)
-	d := model.Draft{Revision: lastRevision(all)}
+	d := model.Draft{Revision: lastRevision(all), Contributors: contributorsOf(behind)}
 	for _, e := range slices.CompactFunc(sorted, func(a, b model.DraftEdit) bool { return a.Editor == b.Editor && a.Holders == b.Holders }) {
 		d.Editors = append(d.Editors, e.Editor)
 		d.Holders = append(d.Holders, e.Holders)
 	}
 	return d
+}
+
+// contributorsOf skips the edits that were published and rolled back. Repeating those needs its own consent.
+func contributorsOf(edits []model.DraftEdit) (contributors []model.Contributor) {
+	last := map[model.Credential]int64{}
+	for _, e := range edits {
+		if !e.Published && e.By.User != "" {
+			last[e.By] = max(last[e.By], e.Revision)
+		}
+	}
+	for by, revision := range last {
+		contributors = append(contributors, model.Contributor{Credential: by, Revision: revision})
+	}
+	slices.SortFunc(contributors, func(a, b model.Contributor) int { return cmp.Compare(a.Revision, b.Revision) })
+	return contributors
 }
 
 // WhyNotReviewer returns why an author is no second person for the draft of a zone, or nil. An exempt

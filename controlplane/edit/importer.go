@@ -11,9 +11,11 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/controlplane/access"
+	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
@@ -56,6 +58,7 @@ type ImportReport struct {
 	EditsOmitted int
 	MassRemoval  bool
 	Fingerprint  string
+	Effects      []evidence.ImpactEffect // those that need consent
 }
 
 // Import atomically imports an RFC 1035 zone file of at most MaxImport bytes. The SOA record is
@@ -189,16 +192,17 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 		return nil, err
 	}
 	report.Warnings = append(report.Warnings, model.ProblemsOf(overwritten)...)
-	if o.IfFingerprint != "" {
+	// Listing the edits of a large zone is expensive, and most imports remove too little to need consent.
+	mayRemoveMany := res.Removed*100 > len(have)*gitops.MassRemovalPercent
+	if o.DryRun || o.IfFingerprint != "" || mayRemoveMany && !o.YesDelete {
 		preview := *report
 		r.listEdits(&preview, steered.edits, recordsOf(have), after, settings.SOA)
-		if preview.Fingerprint != o.IfFingerprint {
-			return nil, errOtherEdits
+		if err := o.checkPreview(&preview); err != nil {
+			return nil, err
 		}
-	}
-	if o.DryRun {
-		r.listEdits(report, steered.edits, recordsOf(have), after, settings.SOA)
-		return report, nil
+		if o.DryRun {
+			return &preview, nil
+		}
 	}
 	if r.isNew {
 		if r.zone, err = r.zones.create(ctx, r.p, apex.String(), nil); err != nil {
@@ -214,14 +218,25 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 	if len(steered.rows) == 0 {
 		err = r.store.ChangeRecords(ctx, r.p.Workspace, r.zone.ID, ch, revision, a)
 	} else {
-		change := model.ZoneChange{Zone: r.zone, Records: ch, PutObjects: steered.rows, Audit: append(steered.audit, a)}
-		change.Zone.Revision = revision
-		err = r.store.ChangeZones(ctx, r.p.Workspace, []model.ZoneChange{change})
+		whole := model.ZoneChange{Zone: r.zone, Records: ch, PutObjects: steered.rows, Audit: append(steered.audit, a)}
+		whole.Zone.Revision = revision
+		err = r.store.ChangeZones(ctx, r.p.Workspace, []model.ZoneChange{whole})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("importing into %s: %w", apex, err)
 	}
 	return report, nil
+}
+
+// checkPreview returns an error unless the caller intends the edits that a dry run would report.
+func (o ImportOptions) checkPreview(preview *ImportReport) error {
+	switch {
+	case o.IfFingerprint != "" && o.IfFingerprint != preview.Fingerprint:
+		return errOtherEdits
+	case o.IfFingerprint != "", o.DryRun, o.YesDelete:
+		return nil
+	}
+	return change.RequireConsent(preview.Effects, o.Accept, gitops.ErrMassRemoval.Error()+", so the file may be incomplete; nothing was imported")
 }
 
 func (r *importRun) readZone(ctx context.Context) ([]model.RecordRow, zone.Settings, int64, error) {
@@ -264,6 +279,10 @@ func (r *importRun) listEdits(report *ImportReport, objects []gitops.Edit, befor
 		report.Edits = append(report.Edits, d.Edits[:listed]...)
 		report.EditsOmitted, report.MassRemoval = report.EditsOmitted+len(d.Edits)-listed, d.MassRemoval()
 		fmt.Fprintln(h, d.Fingerprint)
+		if name := r.zone.Name.String(); report.MassRemoval {
+			had, loses := plural.Count(d.Records, "record"), fmt.Sprintf("%d removed", d.Removed)
+			report.Effects = append(report.Effects, evidence.Loss(evidence.CodeMassRemoval, name, name, had, loses, d.Fingerprint))
+		}
 	}
 	report.Fingerprint = fmt.Sprintf("%.16x", h.Sum(nil))
 }

@@ -31,6 +31,9 @@ type ImportOptions struct {
 	Create bool
 	// IfFingerprint is like IfRevision for the fingerprint of a dry run, which covers only the edits.
 	IfFingerprint string
+	// A mass removal needs YesDelete, its effect in Accept, or the fingerprint of the dry run that showed it.
+	YesDelete bool
+	Accept    []string
 }
 
 // ImportResult counts the records affected by an import. Settings reports whether the file's SOA

@@ -2,6 +2,7 @@ package history
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,13 +12,16 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
+	"github.com/guardyn-edge/guardyn/protocol/archive"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
+	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/exposure"
 )
 
-// DiscardWarnings says whose saved edits a discard drops, other than the caller's, which waiting
-// changes it makes fail, and which protections the remaining edits lose.
-func DiscardWarnings(r *Restored) []string { return r.warnings }
+// DiscardLosses returns the effects of a discard: which colleagues lose saved edits, which waiting changes
+// fail, and which protections the remaining edits lose.
+func DiscardLosses(r *Restored) []evidence.ImpactEffect { return r.losses }
 
 // SafeParts returns the parts of a larger discard that loses no protection, if r loses one.
 func SafeParts(r *Restored) []string { return r.safeParts }
@@ -34,45 +38,101 @@ func errUnprotected(lost exposure.Findings, fix string) error {
 	return change.WithFix(change.Because(change.CodeExposure, "%s", describeUnprotected(lost)), "%s", fix)
 }
 
-// lossesOf returns the DiscardWarnings of r.
-func (h *ZoneHistory) lossesOf(ctx context.Context, p model.Principal, r *Restoration) ([]string, error) {
-	ofColleagues, err := h.droppedWork(ctx, p, r)
-	if err != nil {
-		return nil, err
-	}
-	ofChanges, err := h.failedChanges(ctx, p, r)
-	losses := slices.Concat(ofColleagues, ofChanges)
-	if len(r.unprotected) > 0 {
-		losses = append(losses, describeUnprotected(r.unprotected))
-	}
-	return losses, err
-}
-
-func (h *ZoneHistory) droppedWork(ctx context.Context, p model.Principal, r *Restoration) (warnings []string, _ error) {
+// lossesOf returns the DiscardLosses of r.
+func (h *ZoneHistory) lossesOf(ctx context.Context, p model.Principal, r *Restoration) (losses []evidence.ImpactEffect, _ error) {
 	ids := []zone.ID{r.after.ID}
 	if r.before != nil && r.before.ID != r.after.ID { // the zone was deleted and created again
 		ids = append(ids, r.before.ID)
 	}
-	editors, err := h.builder.OtherEditors(ctx, ids, p.Email)
+	editors, err := h.builder.ColleaguesAtRisk(ctx, p, ids)
+	if err != nil {
+		return nil, err
+	}
+	ofColleagues, err := droppedWork(editors, r.before, r.after)
+	if err != nil {
+		return nil, err
+	}
+	ofChanges, err := h.failedChanges(ctx, p, r)
+	if err != nil {
+		return nil, err
+	}
+	name := r.after.Name.String()
+	add := func(code string, texts ...string) {
+		for _, text := range texts {
+			losses = append(losses, evidence.Loss(code, name, name, "this discard", text, r.Fingerprint()))
+		}
+	}
+	add(evidence.CodeDraftLost, ofColleagues...)
+	add(evidence.CodeChangeFails, ofChanges...)
+	if len(r.unprotected) > 0 {
+		add(evidence.CodeUnprotected, describeUnprotected(r.unprotected))
+	}
+	return losses, nil
+}
+
+// Delete deletes a saved zone. One that is not published is nothing but a draft, so the edits of colleagues
+// need consent as in a discard. It requires the editor role.
+func (h *ZoneHistory) Delete(ctx context.Context, p model.Principal, ref string, accepted []string) error {
+	row, err := h.resolver.ZoneFor(ctx, p, model.RoleEditor, ref)
+	if err != nil {
+		return err
+	}
+	losses, err := h.lossesOfDeletion(ctx, p, row)
+	if err != nil {
+		return err
+	}
+	if err := change.RequireConsent(losses, accepted, "the zone is not published, and has the edits of others; nothing was deleted"); err != nil {
+		return err
+	}
+	return h.restorer.zones.DeleteZone(ctx, p, ref)
+}
+
+func (h *ZoneHistory) lossesOfDeletion(ctx context.Context, p model.Principal, row model.ZoneRow) (losses []evidence.ImpactEffect, _ error) {
+	editors, err := h.builder.ColleaguesAtRisk(ctx, p, []zone.ID{row.ID})
 	if err != nil || len(editors) == 0 {
 		return nil, err
 	}
+	// A damaged live version must not prevent a deletion. Its zones then count as unpublished.
+	snap, err := h.open(ctx, p, 0)
+	if err != nil && !errors.Is(err, archive.ErrDamaged) && snap == nil {
+		return nil, err
+	}
+	if model.ZoneIn(snap, row.ID) != nil {
+		return nil, nil
+	}
+	have, err := (&Restoration{Restorer: h.restorer}).read(ctx, p.Workspace, row.Name)
+	if err != nil || have.zone == nil {
+		return nil, err
+	}
+	dropped, err := droppedWork(editors, have.zone, &zone.Zone{ID: have.row.ID, Name: row.Name})
+	name := row.Name.String()
+	for _, text := range dropped {
+		losses = append(losses, evidence.Loss(evidence.CodeDraftLost, name, name, "this deletion", text, fmt.Sprint(row.ID, have.row.Revision)))
+	}
+	return losses, err
+}
+
+// droppedWork says what each of the editors loses if after replaces the saved zone before, which may be nil.
+func droppedWork(editors map[string][]string, before *gitops.Zone, after *zone.Zone) (warnings []string, _ error) {
+	if len(editors) == 0 {
+		return nil, nil
+	}
 	lost := map[string][]string{} // by user
-	if r.before == nil || len(ids) > 1 {
+	if before == nil || before.ID != after.ID {
 		for _, user := range editors[model.ItemZone] {
 			lost[user] = []string{"the zone itself"}
 		}
 	}
-	if r.before != nil {
-		saved, err := sortedConfig(r.before)
+	if before != nil {
+		saved, err := sortedConfig(before)
 		if err != nil {
 			return nil, err
 		}
-		dropped, err := change.Between(r.after, saved)
+		dropped, err := change.Between(after, saved)
 		if err != nil {
 			return nil, err
 		}
-		subjectOf := refused.Subjects(r.after, saved)
+		subjectOf := refused.Subjects(after, saved)
 		for _, e := range dropped {
 			for _, user := range slices.Concat(editors[change.KeyOf(e.Item)], editors[model.ItemAll]) {
 				lost[user] = append(lost[user], subjectOf(e.Item))

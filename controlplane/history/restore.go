@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/review"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
@@ -35,7 +36,7 @@ type Restored struct {
 	Saved   bool
 
 	objects   map[*gitops.Diff][]plan.ObjectChange // nil unless this is the dry run of one zone
-	warnings  []string                             // see DiscardWarnings
+	losses    []evidence.ImpactEffect              // see DiscardLosses
 	safeParts []string                             // see SafeParts
 }
 
@@ -58,12 +59,14 @@ type LoadRequest struct {
 	Fingerprint string
 	// Parts, if not empty, limits a discard to some sites, record sets and objects; see selectParts.
 	Parts []string
+	// Accept holds the intended losses of a discard.
+	Accept []string
 }
 
 // Load loads a zone of a version into the saved rows, and creates the zone again if it was
 // deleted. Version 0 selects the live version, which discards the pending edits that are not on trial.
 // Load publishes nothing. It requires the editor role. It returns a *ZoneChangedError if the
-// fingerprint is neither empty nor that of the result.
+// fingerprint is neither empty nor that of the result, and a *change.Reason if a discard lacks consent.
 func (h *ZoneHistory) Load(ctx context.Context, p model.Principal, ref string, in LoadRequest) (*Restored, error) {
 	for attempt := 1; ; attempt++ {
 		r, err := h.planRestore(ctx, p, ref, in)
@@ -120,14 +123,17 @@ func (h *ZoneHistory) planRestore(ctx context.Context, p model.Principal, ref st
 	if in.Fingerprint != "" && in.Fingerprint != r.Fingerprint() {
 		return nil, &model.ZoneChangedError{Zone: z.Name.String()}
 	}
-	// A fingerprint shows that the caller has had the warning of a dry run.
-	if len(r.unprotected) > 0 && !in.DryRun && in.Fingerprint == "" {
-		return nil, errUnprotected(r.unprotected, "drop the edits of those sites too, or consent with the fingerprint of a dry run")
+	if in.Version != 0 || len(r.Changes) == 0 {
+		return &r, nil
 	}
-	if in.Version == 0 && len(r.Changes) > 0 {
-		r.warnings, err = h.lossesOf(ctx, p, &r)
+	if r.losses, err = h.lossesOf(ctx, p, &r); err != nil {
+		return nil, err
 	}
-	return &r, err
+	// A fingerprint shows that the caller has had the losses from a dry run.
+	if in.DryRun || in.Fingerprint != "" {
+		return &r, nil
+	}
+	return &r, change.RequireConsent(r.losses, in.Accept, "the discard affects other work; nothing was discarded")
 }
 
 // Restorer loads published zones into the saved rows.

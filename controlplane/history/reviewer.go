@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/review"
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -58,6 +59,8 @@ type PlanReport struct {
 	Impact *rollout.Impact
 
 	sides *rollout.Sides
+	// ofColleagues holds the effects of the caller's apply on the edits of others.
+	ofColleagues []evidence.ImpactEffect
 }
 
 // Plan builds the saved configuration and compares it with the live snapshot. It returns a
@@ -85,8 +88,9 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 		r.builder.MarkOlderWarnings(&pre)
 		err = addObjects(pre.Plan, pre.Baseline(), pre.Snap, r.liveSource(ctx, pre.Saved), savedSource(pre.Built))
 	}
+	var drafts map[zone.ID]model.Draft
 	if namesEditors := req.Verbose || req.forApply; err == nil && (namesEditors || pre.AnyReview()) {
-		err = r.addEditors(ctx, p, &pre, namesEditors)
+		drafts, err = r.addEditors(ctx, p, &pre, namesEditors)
 	}
 	if err != nil {
 		return PlanReport{}, err
@@ -94,7 +98,11 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 	if model.IsTenant(p) {
 		build.ConcealPlan(pre.Plan)
 		pre.HideRepeats(p)
-		return PlanReport{Plan: pre.Plan, Live: build.ConcealLive(pre.Live), sides: new(pre.Sides())}, nil
+		report := PlanReport{Plan: pre.Plan, Live: build.ConcealLive(pre.Live), sides: new(pre.Sides())}
+		if req.forApply && req.expected == "" {
+			report.ofColleagues = pre.ColleagueEffects(p, drafts)
+		}
+		return report, nil
 	}
 	return PlanReport{Plan: pre.Plan, Live: pre.Live, Ahead: pre.Platform.Ahead, sides: new(pre.Sides())}, nil
 }
@@ -240,23 +248,19 @@ func addObjects(plan *snapshot.Plan, old, next *snapshot.Snapshot, oldSource, ne
 }
 
 // addEditors warns of the zones that p needs a second person for. If verbose is set, it also names the editors.
-func (r *Reviewer) addEditors(ctx context.Context, p model.Principal, pre *build.Preview, verbose bool) error {
+// It returns the drafts of pre.
+func (r *Reviewer) addEditors(ctx context.Context, p model.Principal, pre *build.Preview, verbose bool) (map[zone.ID]model.Draft, error) {
 	drafts, err := r.builder.Drafts(ctx, pre)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	pre.Plan.Warnings = append(pre.Plan.Warnings, pre.ReviewWarnings(p, drafts)...)
 	for i := 0; verbose && i < min(len(pre.Plan.Zones), maxReviewZones); i++ {
 		z := &pre.Plan.Zones[i]
-		if drafts != nil {
-			z.EditedBy = slices.Compact(drafts[z.ID].Editors)
-			continue
-		}
-		if z.EditedBy, err = r.builder.Editors(ctx, pre.Saved, z.ID, z.Name); err != nil {
-			return fmt.Errorf("finding the editors of %s: %w", z.Name, err)
-		}
+		z.EditedBy = slices.Compact(drafts[z.ID].Editors)
+		z.Colleagues = build.ColleaguesIn(p, drafts[z.ID])
 	}
-	return nil
+	return drafts, nil
 }
 
 // PlanImpact is like Plan, and also has the nodes replay recent traffic against the change. Predicted
@@ -275,6 +279,11 @@ func (r *Reviewer) PlanImpact(ctx context.Context, p model.Principal, req PlanRe
 	}
 	if report.Impact, err = r.previews.ReplayFor(ctx, p, *report.sides, report.Plan); err != nil {
 		return PlanReport{}, err
+	}
+	// These effects do not mark the plan, because consent to a disruption does not cover them.
+	if len(report.ofColleagues) > 0 {
+		report.Impact.Effects = slices.Concat(report.ofColleagues, report.Impact.Effects)
+		report.Impact.Harmful = true
 	}
 	return report, nil
 }

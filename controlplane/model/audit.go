@@ -71,7 +71,8 @@ type AuditEntry struct {
 	Outcome   string // ok, or the error's code
 	Detail    string // JSON object, or empty
 
-	holders Holders
+	holders    Holders
+	credential Credential
 }
 
 // The audit entry for a zone deletion identifies the zone, whose name may be reused.

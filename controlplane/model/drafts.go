@@ -7,6 +7,7 @@ type DraftEdit struct {
 	Item    string // from change.KeyOf, or ItemZone or ItemAll
 	Editor  string // as in the audit log
 	Holders Holders
+	By      Credential
 	// Revision is that of the zone after the edit.
 	Revision  int64
 	Published bool
@@ -28,6 +29,8 @@ const (
 type Draft struct {
 	Editors []string  `json:"editors,omitempty"` // sorted
 	Holders []Holders `json:"holders,omitempty"` // in the same order
+	// Contributors holds the credentials behind the edits that were never published, oldest first.
+	Contributors []Contributor `json:"contributors,omitempty"`
 	// Revision is that of the zone's last edit.
 	Revision int64 `json:"revision,omitzero"`
 	// Unattributed describes the edits that have no known editor, where review is required.
@@ -42,6 +45,12 @@ type Draft struct {
 	Requests []string `json:"requests,omitempty"`
 	// Publisher is set once the plan is in a version.
 	Publisher string `json:"publisher,omitempty"`
+}
+
+// A Contributor has edits in a Draft.
+type Contributor struct {
+	Credential
+	Revision int64 `json:"revision"` // of the zone after its last edit
 }
 
 // PlanReview is a request to publish saved edits that is open, or whose rejection is in force.

@@ -48,16 +48,17 @@ type applying struct{ scoped, waits, safe, tenant bool }
 func (a applying) send(s *scene) string {
 	ctx := s.t.Context()
 	s.each(later)
-	s.save(s.operator, ownZone, s.edit)
 	by := s.operator
+	if a.tenant {
+		by = s.pipeline
+	}
+	s.save(by, ownZone, s.edit)
 	r := publish.ApplyRequest{Safe: a.safe, Queue: a.waits}
 	r.AcceptDisruption = s.accepted
 	if a.scoped {
 		r.Scope = ownScope
 	}
-	if a.tenant {
-		by = s.pipeline
-	} else if !a.safe { // neither may choose a method
+	if !a.tenant && !a.safe { // neither may choose a method
 		r.Rollout = s.method
 	}
 	if s.reviewed {

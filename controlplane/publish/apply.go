@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -55,6 +56,12 @@ type ApplyRequest struct {
 	// Safe and Accept are as in change.Request. Accept implies Safe, which implies Queue.
 	Safe   bool     `json:",omitzero"`
 	Accept []string `json:",omitempty"`
+	// Unreviewed means that ExpectedContentHash only guards against concurrent edits. It then is no consent
+	// to the edits of colleagues.
+	Unreviewed bool `json:",omitzero"`
+	// NoTrial keeps a plain apply off the safe path, and Async does not wait for its trial; see getsTrial.
+	NoTrial bool `json:",omitzero"`
+	Async   bool `json:",omitzero"`
 
 	recorded map[zone.ID]*zone.Zone // set by changeOf; see recordedSources
 }
@@ -80,6 +87,8 @@ type ApplyResult struct {
 	// RolloutID is stored for idempotent replays.
 	Rollout   *rollout.Rollout  `json:"-"`
 	RolloutID barrier.RolloutID `json:",omitzero"`
+	// Effects holds what a dry run has found of the edits of colleagues.
+	Effects []evidence.ImpactEffect `json:"-"`
 }
 
 // ReasonQueued is the ApplyResult.Reason of a request whose change has no outcome yet.
@@ -96,6 +105,7 @@ type Applier struct {
 	pipeline *pipeline
 	rollouts *rollout.Rollouts
 	queue    *Queue
+	changes  *Changes
 
 	sources build.RecordedSources
 }
@@ -142,6 +152,9 @@ func (s *Applier) applyAs(ctx context.Context, p model.Principal, r ApplyRequest
 		res, c, err = s.applyAndFollow(ctx, p, &r, keep)
 		return res, err
 	})
+	if gotTrial := c != nil && c.Safe && !r.Safe; err == nil && gotTrial && !r.Queue && !r.Async {
+		c, err = s.awaitTrial(ctx, p, c, &res)
+	}
 	if err == nil {
 		res.Rollout, err = s.rollouts.Proposed(ctx, res.RolloutID, res.Rollout)
 	}
@@ -202,6 +215,9 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *ApplyRequest,
 	if err := s.pipeline.check(ctx, d, r.terms(d, queued)); err != nil {
 		return ApplyResult{}, nil, err
 	}
+	if err := r.checkColleagues(d, &res); err != nil {
+		return ApplyResult{}, nil, err
+	}
 	if !model.IsTenant(p) { // a tenant's change waits for the older ones
 		if err := s.queue.overtake(ctx, d); err != nil {
 			return ApplyResult{}, nil, err
@@ -210,19 +226,40 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *ApplyRequest,
 	if model.IsTenant(p) {
 		d.HideRepeats(p)
 	}
-	switch {
-	case r.DryRun:
+	if r.DryRun {
 		res.Reason = ReasonDryRun
 		return res, nil, nil
-	case queued:
+	}
+	onTrial, err := s.getsTrial(ctx, d, r)
+	if err != nil {
+		return ApplyResult{}, nil, err
+	}
+	if queued || onTrial {
 		c, err := s.changeOf(p, &d.Preview, r)
-		if err == nil {
-			change.AddDrafts(c, d.drafts)
+		if err != nil {
+			return res, nil, err
 		}
-		return res, c, err
+		c.Safe = c.Safe || onTrial
+		change.AddDrafts(c, d.drafts)
+		return res, c, nil
 	}
 	res, err = s.publish(ctx, d, r, res, keep)
 	return res, nil, err
+}
+
+// checkColleagues refuses to publish the edits of colleagues without consent, or lists them in the result
+// of a dry run. Whoever names a reviewed plan has chosen them. The check is not repeated at a change's
+// turn, because a queued apply holds the edits of its plan.
+func (r *ApplyRequest) checkColleagues(d *draft, res *ApplyResult) error {
+	if r.ExpectedContentHash != "" && !r.Unreviewed {
+		return nil
+	}
+	effects := d.ColleagueEffects(d.author, d.drafts)
+	if r.DryRun {
+		res.Effects = effects
+		return nil
+	}
+	return change.RequireConsent(effects, r.Accept, "the plan has edits that this token did not save; nothing was published")
 }
 
 // terms returns the terms on which r asks to publish d, or to queue it.

@@ -174,14 +174,19 @@ func (s *Changes) Earlier(ctx context.Context, p model.Principal, o ChangeOption
 func (s *Changes) resultOf(ctx context.Context, p model.Principal, stored *change.Change, replayed bool) (ChangeResult, error) {
 	res := ChangeResult{Replayed: replayed}
 	if stored.State.Final() && stored.State != change.Published {
-		why := *stored.Reason
-		if stored.Version != 0 || stored.State == change.Cancelled {
-			why.Message = fmt.Sprintf("change %s ended as %s: %s", stored.ID, stored.State, why.Message)
-		}
-		return res, &why
+		return res, whyEnded(stored)
 	}
 	res.Change = s.Receipt(ctx, p, stored)
 	return res, nil
+}
+
+// whyEnded returns the error for the request of a change that has ended unpublished.
+func whyEnded(c *change.Change) error {
+	why := *c.Reason
+	if c.Version != 0 || c.State == change.Cancelled {
+		why.Message = fmt.Sprintf("change %s ended as %s: %s", c.ID, c.State, why.Message)
+	}
+	return &why
 }
 
 // dryRun returns the plan of c and its impact, which show what needs consent. If a draft conflicts with

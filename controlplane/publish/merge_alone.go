@@ -26,7 +26,7 @@ import (
 // runAlone is like change.Zone.RunOps, with those checks.
 func (m *merger) runAlone(ctx context.Context, mg *merged, z *change.Zone, c *change.Change, content *change.ZoneContent) error {
 	live := servedOrNil(z.Live)
-	editors, err := m.builder.OtherEditors(ctx, []zone.ID{z.Ref.ID}, "")
+	editors, err := m.builder.PendingEditors(ctx, []zone.ID{z.Ref.ID})
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func (m *merger) runProtected(ctx context.Context, z *change.Zone, c *change.Cha
 		return nil
 	}
 
-	editors, err := m.builder.OtherEditors(ctx, []zone.ID{z.Ref.ID}, "")
+	editors, err := m.builder.PendingEditors(ctx, []zone.ID{z.Ref.ID})
 	if err != nil {
 		return err
 	}

@@ -89,7 +89,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services, r rollo
 
 	s.Applier = &Applier{
 		store: c.Store, clock: c.Clock, count: c.Counters, audit: a.Audit,
-		settings: r.Settings, rollouts: r.Rollouts, builder: c.Builder, pipeline: pipe, queue: queue,
+		settings: r.Settings, rollouts: r.Rollouts, builder: c.Builder, pipeline: pipe, queue: queue, changes: s.Changes,
 	}
 	s.Rollbacks = &Rollbacks{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, count: c.Counters, audit: a.Audit,

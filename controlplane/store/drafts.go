@@ -62,10 +62,17 @@ func objectKey(kind model.ObjectKind, name string) string {
 	return change.KeyOf(change.Item{Kind: string(kind), Name: name})
 }
 
+// storedEditor is the content of draft_edit.holders. That column is part of the key, so each token has
+// its own row.
+type storedEditor struct {
+	model.Holders
+	By model.Credential `json:"by,omitzero"`
+}
+
 // noteEdits records that the actor of a has edited items of a locked zone.
 func (q querier) noteEdits(ctx context.Context, id zone.ID, revision int64, a model.AuditEntry, items ...string) error {
-	holders := model.EntryHolders(&a)
-	if holders.User == "" || len(items) == 0 {
+	editor := &storedEditor{Holders: *model.EntryHolders(&a), By: *model.EntryCredential(&a)}
+	if editor.User == "" || len(items) == 0 {
 		return nil
 	}
 	if err := q.forEdits(ctx, `DELETE FROM edge.draft_edit`, id, `published`, items); err != nil {
@@ -74,7 +81,7 @@ func (q querier) noteEdits(ctx context.Context, id zone.ID, revision int64, a mo
 	for batch := range slices.Chunk(items, maxDraftItems) {
 		var args []any
 		for _, item := range batch {
-			args = append(args, string(id), item, a.Actor, jsonColumn{holders}, revision)
+			args = append(args, string(id), item, a.Actor, jsonColumn{editor}, revision)
 		}
 		_, err := q.exec(ctx, `INSERT INTO edge.draft_edit (zone_id, item, editor, holders, revision) VALUES `+tuples(len(batch), 5)+`
 			ON CONFLICT (zone_id, item, editor, holders) DO UPDATE SET revision = excluded.revision`, args...)
@@ -157,11 +164,14 @@ func (s drafts) DraftEdits(ctx context.Context, ids []zone.ID) (map[zone.ID][]mo
 			return err
 		}
 		var err error
+		var stored storedEditor
 		if holders == "" { // the migration took it from the audit log
-			e.Holders = model.HoldersOfActor(e.Editor)
+			stored.Holders = model.HoldersOfActor(e.Editor)
 		} else {
-			err = json.Unmarshal([]byte(holders), &e.Holders)
+			err = json.Unmarshal([]byte(holders), &stored)
 		}
+		e.Holders, e.By = stored.Holders, stored.By
+		e.By.User = e.Holders.User // earlier releases stored no credential
 		all[id] = append(all[id], e)
 		return err
 	}, `SELECT zone_id, item, editor, holders, revision, published FROM edge.draft_edit WHERE zone_id IN (?)`, textArgs(ids))

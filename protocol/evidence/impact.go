@@ -80,7 +80,8 @@ const (
 	KindCheck        = "check"     // a declared check fails
 	KindWarning      = "warning"   // something new does not work, but no visitor depends on it yet
 	KindRepeat       = "repeat"    // of an edit that was rolled back; replay does not report it
-	KindRemoval      = "removal"   // of configuration, a draft or access; only the CLI reports it
+	KindRemoval      = "removal"   // of configuration, a draft or access; replay does not report it
+	KindDraft        = "draft"     // a colleague's saved edit would go live
 	KindPartial      = "partial"   // an undo leaves the items that later changes have edited
 )
 

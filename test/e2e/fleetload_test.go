@@ -133,7 +133,7 @@ func (f *loadedFleet) verified(b *testing.B, a answer) seal.Artefact {
 func (f *loadedFleet) apply(b *testing.B) (sent time.Time) {
 	b.Helper()
 	file := fmt.Sprintf("@ 300 TXT \"generation %d\"\n", f.live.Generation+1)
-	if _, err := f.client.ImportZone(b.Context(), "bench.test", strings.NewReader(file), client.ImportOptions{Replace: true}); err != nil {
+	if _, err := f.client.ImportZone(b.Context(), "bench.test", strings.NewReader(file), client.ImportOptions{Replace: true, YesDelete: true}); err != nil {
 		b.Fatal(err)
 	}
 	sent = time.Now()

@@ -85,7 +85,7 @@ short 60 TXT "x"
 	expect(f.gdnBoth(transfer("old.test")...), "10 added", "(old.test. RRSIG): warning: the zone uses DNSSEC")
 	expect(f.gdnBoth(verify("old.test")...), "10 matching record sets, 0 differences", "the provider signs the zone")
 
-	f.gdn("zone", "import", "old.test", "--replace", f.file("new.zone", `$TTL 300
+	f.gdn("zone", "import", "old.test", "--replace", "--yes-delete", f.file("new.zone", `$TTL 300
 @ NS ns.guardyn.test.
 @ A 192.0.2.1 ; proxied
 mail A 192.0.2.26

@@ -233,7 +233,7 @@ func prepareImport(w *world, _ failpoint.Point) try {
 	}
 	file += fmt.Sprintf("r%d 77 TXT \"v\"\n", w.edits)
 	load := func() error {
-		return second(w.client.ImportZone(w.t.Context(), "example.com", strings.NewReader(file), client.ImportOptions{Replace: true}))
+		return second(w.client.ImportZone(w.t.Context(), "example.com", strings.NewReader(file), client.ImportOptions{Replace: true, YesDelete: true}))
 	}
 	return try{
 		do: load,

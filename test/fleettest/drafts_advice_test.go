@@ -77,7 +77,7 @@ func TestNowOffersNoConsentForPagesThatMayBePrivate(t *testing.T) {
 		wantRefused(setWiki + "--path /admin" + private)
 		w.ann.succeeds(setWiki + private)
 		wantRefused(setWiki + private)
-		w.succeeds("discard example.com")
+		w.ann.succeeds("discard example.com")
 
 		// The consent covers no protection that is saved later.
 		w.ann.succeeds(setCustom + w.fileWith(blockOfAdmin))
@@ -134,12 +134,13 @@ func TestNowThatChangesNothingNamesTheSitesDraft(t *testing.T) {
 	})
 }
 
-func TestNowFollowsADeclinedApply(t *testing.T) {
+func TestNowFollowsARefusedApply(t *testing.T) {
 	withSharedWiki(t, func(w sharedWiki) {
+		ci := w.deployer()
 		w.ann.succeeds("record add example.com idea TXT draft")
-		w.bob.succeeds(strings.TrimSuffix(headerNow, "--now"))
-		wantText(w.t, w.bob.atTerminal(exitError, strings.NewReader("n\n"), "apply"), "repeat the command that made it with --now")
-		w.bob.succeeds(headerNow)
+		ci.succeeds(strings.TrimSuffix(headerNow, "--now"))
+		ci.declines("apply", "repeat the command that made it with --now")
+		ci.succeeds(headerNow)
 		w.wantWikiHeader("X-Team", "web")
 		w.matches("plan -v", "idea", "!X-Team")
 	})

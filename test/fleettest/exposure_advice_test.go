@@ -116,7 +116,7 @@ func TestDiscardKeepsASavedSiteProtected(t *testing.T) {
 		}
 		save()
 		_, err := f.API.Discard(t.Context(), rig.Zone, client.DiscardRequest{Only: &[]string{"ruleset custom"}})
-		wantCode(t, err, "exposure")
+		wantCode(t, err, "consent_required")
 		f.takes(remedy.DropRefused, f.refusal("apply --safe"))
 		f.force(setShop + "--origin-timeout 90s")
 		f.strangerGets("http://hr.example.com/", http.StatusNotFound)

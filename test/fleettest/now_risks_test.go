@@ -212,7 +212,7 @@ func TestUnavailableNowOffersThePlainEdit(t *testing.T) {
 			by.takes(remedy.SaveInstead, refusal)
 			w.matches("plan -v", "X-Team")
 			w.wantWikiHeader("X-Team", "")
-			w.succeeds("discard example.com")
+			by.succeeds("discard example.com")
 		}
 		wantOnlySaves(editor, editor.refusal(headerNow+" -m why"), "publishing needs")
 		w.succeeds("review require on")

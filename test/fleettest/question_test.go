@@ -143,7 +143,7 @@ func TestDiscardNamesWhatOthersLose(t *testing.T) {
 		o.wantOthersUntouched()
 		o.succeeds("change freeze -m incident")
 		o.gdn(5, strings.Fields(applyWiki+" --timeout 5s")...)
-		o.matches("discard example.com", loss, "the waiting change .* fails")
+		o.succeeds("discard example.com" + o.isRefused("discard example.com", loss, "the waiting change"))
 
 		o.succeeds("site add a.third.example --origin 192.0.2.1")
 		o.succeeds("site add b.third.example --origin 192.0.2.1")

@@ -334,14 +334,12 @@ func TestReviewWithoutAReviewerWarns(t *testing.T) {
 	})
 }
 
-func TestPublishingAColleaguesDraftAsks(t *testing.T) {
+func TestPublishingAColleaguesDraftNamesThem(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startFleet(t, 1)
 		own := f.pipelines(1)[0]
 		own.saveText("unfinished")
-		wantText(t, f.atTerminal(exitError, strings.NewReader("n\n"), "apply"), "that ci@t0.example saved", "Publish their edits?")
-		own.wantPending(true)
-		f.atTerminal(exitGood, strings.NewReader("y\n"), "apply")
+		wantText(t, f.agrees(0, "apply"), "that ci@t0.example saved")
 		own.wantPending(false)
 
 		own.saveText("scripted")

@@ -140,7 +140,7 @@ func TestStatusExplainsAutomaticPublishing(t *testing.T) {
 		if s := f.status(safe.Client); !strings.Contains(s.Message, "will be published automatically") || s.Zones.Items[0].Progress.State != "automatic" {
 			t.Errorf("a safe edit: %+v", s)
 		}
-		f.Must(risky.admin.ImportZone(ctx, risky.zone, strings.NewReader("www 300 A 192.0.2.2"), client.ImportOptions{Replace: true}))
+		f.Must(risky.admin.ImportZone(ctx, risky.zone, strings.NewReader("www 300 A 192.0.2.2"), client.ImportOptions{Replace: true, YesDelete: true}))
 		elapse(time.Minute)
 		f.wantDelivery(safe.Client, 1, 1)
 		s := f.status(risky.Client)

@@ -380,7 +380,7 @@ func TestAutomaticPublishingLeavesAnUndoneTrial(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		in := startIncident(t, 1)
 		in.f.useTrials()
-		in.saveText("mistake")
+		in.tenant.gdn(exitGood, "record", "add", in.zone, "mistake", "TXT", "text")
 		in.tenant.gdn(exitGood, "apply", "--safe", "--wait=false")
 		in.awaitTrial()
 		in.tenant.prints([]string{"undo"}, "ended the rollout")

@@ -196,7 +196,7 @@ func TestUpdateIsAChange(t *testing.T) {
 			Name: "f", YAML: "zone: " + u.zone + "\nrecords:\n  named:\n    TXT: [file]\n",
 		}}}))
 		wantSaved("host:ddns lock:ddns named: restored:ddns reverted:ddns")
-		f.Must(u.admin.ImportZone(ctx, u.zone, strings.NewReader("lock 300 TXT file\n"), client.ImportOptions{Replace: true}))
+		f.Must(u.admin.ImportZone(ctx, u.zone, strings.NewReader("lock 300 TXT file\n"), client.ImportOptions{Replace: true, YesDelete: true}))
 		wantSaved("host:ddns lock: restored:ddns reverted:ddns")
 	})
 }

@@ -143,6 +143,6 @@ func TestBannerExplainsAutomaticPublishing(t *testing.T) {
 	p.addZone("example.com", "www 300 A 192.0.2.1")
 	p.apply()
 	p.signIn("operator").get("/policy").submit("policy", "auto_publish", "safe").want(303)
-	must(p.client.ImportZone(ctx, "example.com", strings.NewReader("www 300 A 192.0.2.2"), client.ImportOptions{Replace: true}))
+	must(p.client.ImportZone(ctx, "example.com", strings.NewReader("www 300 A 192.0.2.2"), client.ImportOptions{Replace: true, YesDelete: true}))
 	p.signIn("viewer").get(example+"/dns").want(200, ">Needs review<", "can interrupt traffic", "!An operator reviews")
 }

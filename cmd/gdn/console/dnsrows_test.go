@@ -49,7 +49,7 @@ func TestPendingRecordsAreMarked(t *testing.T) {
 	p.addZone("example.com", "a 60 A 192.0.2.1\nb 60 A 192.0.2.2\nc 60 A 192.0.2.3")
 	p.apply()
 	next := "a 60 A 192.0.2.1\na 60 A 192.0.2.4\nb 90 A 192.0.2.2\nd 60 TXT new"
-	must(p.client.ImportZone(t.Context(), "example.com", strings.NewReader(next), client.ImportOptions{Replace: true}))
+	must(p.client.ImportZone(t.Context(), "example.com", strings.NewReader(next), client.ImportOptions{Replace: true, YesDelete: true}))
 	v := p.signIn("viewer")
 	var marked []bool
 	for _, row := range recordPages(v, "") {

@@ -224,11 +224,33 @@ func restoreZone(r *request) error {
 func discardNewZone(r *request) error {
 	f := form.New("restore", "Delete zone")
 	f.Danger, f.Cancel = true, r.zoneURL("/overview")
-	if r.submit(f, func() error { return r.api.DeleteZone(r.ctx, r.zone) }) {
+	if r.submit(f, r.deleteZone) {
 		return r.redirect(link("/zones"), "The zone is deleted.")
+	}
+	if f.Failure != nil && len(f.Failure.Effects) > 0 {
+		return confirmDeletion(r, f.ID, f.Failure.Effects)
 	}
 	const help = "This zone is not published, so discarding its changes deletes it with all of its records and sites."
 	return r.page("Discard changes", formCard(r, "Discard the new zone", help, f))
+}
+
+// deleteZone deletes the page's zone, with the consent that confirmDeletion has posted.
+func (r *request) deleteZone() error {
+	return r.api.DeleteZoneAccepting(r.ctx, r.zone, strings.Fields(r.PostForm.Get("losses")))
+}
+
+// confirmDeletion asks about the effects that have stopped the deletion of an unpublished zone. The answer
+// is posted as the page's form with that ID.
+func confirmDeletion(r *request, id string, effects []client.ImpactEffect) error {
+	f := form.New(id, "Delete their edits too")
+	f.Danger, f.Cancel = true, r.zoneURL("/overview")
+	var losses, accept []string
+	for _, e := range effects {
+		losses, accept = append(losses, e.After), append(accept, e.Accept)
+	}
+	f.Hidden = []any{"losses", strings.Join(accept, " ")}
+	help := "Nothing was deleted yet. If you continue, " + strings.Join(losses, ", and ") + "."
+	return r.page("Delete zone", formCard(r, "This affects other work", help, f))
 }
 
 // editLines returns one page of the edits.

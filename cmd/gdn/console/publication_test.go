@@ -228,7 +228,7 @@ func TestPublishedRulesKeepDisabledOnes(t *testing.T) {
 
 func TestDraftsAreMarkedAndNeverPublishedByAForm(t *testing.T) {
 	withLiveSite(t, func(t *testing.T, s *site) {
-		discard := func() { must(s.API.Discard(t.Context(), rig.Zone, client.DiscardRequest{})) }
+		discard := func() { discardAll(t, s.API) }
 		s.get(wwwSite).submit("site", withPassword...).stored()
 		for _, path := range []string{"/sites", wwwPage} {
 			s.get(path).want(200, "Draft: Password. Public until this is published.")

@@ -134,7 +134,7 @@ func TestOneAdminPublishesNoOwnEdit(t *testing.T) {
 		for _, route := range routes { // GitOps and Terraform use these routes too
 			got := p.call(role, fill.Replace(route)+" {}")
 			if strings.HasPrefix(got, "20") && strings.Contains(route, "{zone}") { // it may have spoilt the draft
-				must(admin.Discard(ctx, "example.com", client.DiscardRequest{}))
+				discardAll(t, admin)
 				p.saveText("admin", "mine", "unreviewed")
 			}
 		}
@@ -159,7 +159,7 @@ func TestOneAdminPublishesNoOwnEdit(t *testing.T) {
 		t.Fatalf("one admin has ended the requirement, or published version %d", p.liveVersion())
 	}
 
-	must(p.as("second").Discard(ctx, "example.com", client.DiscardRequest{}))
+	discardAll(t, p.as("second"))
 	p.saveText("admin", "mine", "reviewed")
 	published := must(p.publishAs("second"))
 	if published.Author != colleague || len(published.Editors) != 1 || p.pendingEdits() != 0 {
@@ -371,7 +371,7 @@ func TestTwoAdminsPublishEachOthersRequests(t *testing.T) {
 	}
 	admin.get("/review").want(200, "Nothing to publish", "rejected the request", ">Requests</a>")
 	p.signIn("editor").get("/zones").want(200, "rejected the request", "!<b>No</b>")
-	must(p.as("editor").Discard(ctx, "example.com", client.DiscardRequest{}))
+	discardAll(t, p.as("editor"))
 	admin.get("/zones").want(200, "!rejected the request")
 }
 

@@ -38,8 +38,12 @@ func editSettings(r *request) error {
 	}) {
 		return r.redirect(r.self(), saved)
 	}
-	if r.act("delete", func() error { return r.api.DeleteZone(r.ctx, r.zone) }) {
+	if r.act("delete", r.deleteZone) {
 		return r.redirect(link("/zones"), "The zone is deleted.")
+	}
+	if refusal := r.failed; refusal != nil && len(refusal.Effects) > 0 {
+		r.failed = nil
+		return confirmDeletion(r, "delete", refusal.Effects)
 	}
 	return r.page("Settings", formCard(r, "Settings", "An empty field uses the default that it shows.", f, destroy(r, "Delete zone", "Delete "+r.zone+" and everything in it?")))
 }

@@ -22,7 +22,7 @@ func (f *Fleet) Edit(records ...string) {
 		f.hasZone = true
 	}
 	file := "$TTL 300\n" + strings.Join(records, "\n") + "\n"
-	f.Must(f.API.ImportZone(f.t.Context(), Zone, strings.NewReader(file), client.ImportOptions{Replace: true}))
+	f.Must(f.API.ImportZone(f.t.Context(), Zone, strings.NewReader(file), client.ImportOptions{Replace: true, YesDelete: true}))
 }
 
 // Publish applies the draft directly, and waits until the nodes in f.Nodes serve it.

@@ -112,7 +112,12 @@ func (w *world) editTimeout(z *tenant) bool {
 
 func (w *world) discard(z *tenant) bool {
 	z.stale = true
-	return w.run(w.editor(z), "discard", z.zone).ok
+	as, args := w.editor(z), []string{"discard", z.zone}
+	r := w.run(as, args...)
+	if consent := acceptFlag.FindAllString(r.output, -1); !r.ok && consent != nil { // to dropping a colleague's edits
+		r = w.run(as, append(args, consent...)...)
+	}
+	return r.ok
 }
 
 func (s setting) isSiteOption() bool {

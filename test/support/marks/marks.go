@@ -31,7 +31,7 @@ www A 127.0.0.1 ; proxied
 `, k)
 	two := fmt.Sprintf("$TTL 60\nc%[1]d TXT \"mark=%[1]d\"\n", k)
 	for name, file := range map[string]string{"one.test": one, "two.test": two} {
-		if _, err := c.ImportZone(ctx, name, strings.NewReader(file), client.ImportOptions{Replace: true}); err != nil {
+		if _, err := c.ImportZone(ctx, name, strings.NewReader(file), client.ImportOptions{Replace: true, YesDelete: true}); err != nil {
 			return fmt.Errorf("import %s: %w", name, err)
 		}
 	}

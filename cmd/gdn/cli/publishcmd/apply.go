@@ -53,11 +53,12 @@ staged trial and a bake. Then it waits until the nodes serve the change. gdn und
 It prints one line for each edited site or record, what was checked, and the result; -v adds the details.
 
 On a terminal, --safe is the default unless an advanced flag chooses another method, and the command
-asks once about all effects. Scripts should always pass --safe. For a workspace's admin whom an operator
-lets publish, every apply is safe and selects only the zones of that workspace.
+asks once about all effects. In a script, an apply without such a flag takes the safe path if replay
+cannot judge the change, unless you pass --safe=false. For a workspace's admin whom an operator lets
+publish, every apply is safe and selects only the zones of that workspace.
 
-With --zone or --workspace, all other zones stay as they are published. On a terminal, the command
-asks before it publishes a colleague's edits.
+With --zone or --workspace, all other zones stay as they are published. The command names the
+colleagues whose edits it publishes. A scoped token that may edit needs consent to those, or --expect.
 
 A problem in a selected zone fails the apply. With --hold-broken, valid zones are published and each
 invalid zone keeps its published content, or is omitted if it has none. The plan lists every held
@@ -70,16 +71,17 @@ traffic is reported, but does not fail the dry run.
 Advanced use:
 
 With --expect, the command publishes only the plan whose plan_hash an earlier gdn plan --json printed,
-or only the edits of the review request with that hash. It then does not ask about colleagues' edits.
+or only the edits of the review request with that hash. That is consent to colleagues' edits.
 
 Where review is required, rejected edits are left out. So are the zones of such a workspace that is not
 your own, unless you pass --zone or --expect.
 
 An apply that is not safe refuses a plan with lines marked !, unless --accept-disruption is given. It
-waits only with --wait. The cluster's rollout settings are the minimum for a safe apply.
+waits with --wait, or if it takes the safe path. The cluster's rollout settings are the minimum for a
+safe apply.
 
-An apply that does not wait fails while a rollout is in progress or publishing is frozen. One that
-waits joins the queue. It stays there after a timeout, until gdn undo cancels it.
+Without --safe or --wait, an apply fails while a rollout is in progress or publishing is frozen. With
+either, it joins the queue. It stays there after a timeout, until gdn undo cancels it.
 
 A wait fails if a node rejects the version or the timeout expires. A coordinated rollout waits for
 its members. A direct apply waits for the nodes that are present, and names the absent ones.` + rolloutHelp,
@@ -96,6 +98,7 @@ its members. A direct apply waits for the nodes that are present, and names the 
 			if f.Safe || safeByDefault || len(f.accept) > 0 {
 				f.takeSafePath()
 			}
+			f.NoTrial = cmd.Flags().Changed("safe") && !f.Safe
 			a.detailed = !f.Safe
 			c, err := a.Client()
 			if err != nil {
@@ -168,10 +171,7 @@ func (a *Publisher) apply(ctx context.Context, c *client.Client, f ApplyFlags) (
 		a.Notef("warning: the plan was not replayed: %s; try the change yourself once it is live\n", skipped)
 	}
 	a.warnOfUnprovedNames(plan)
-	doubts, err := a.noteDrafts(ctx, c, plan, &f)
-	if err != nil {
-		return err
-	}
+	a.noteColleagues(plan)
 	if f.dryRun {
 		refusal = cmp.Or(refusal, a.checkShown(plan, &f))
 		if a.JSON {
@@ -180,7 +180,7 @@ func (a *Publisher) apply(ctx context.Context, c *client.Client, f ApplyFlags) (
 		a.printEndedChanges(checked)
 		return refusal
 	}
-	if err := a.consent(ctx, c, plan, disruptive, &f, doubts); err != nil {
+	if err := a.consent(ctx, c, plan, disruptive, &f); err != nil {
 		if a.JSON {
 			return cmp.Or(a.PrintJSON(plan), err)
 		}
@@ -189,7 +189,10 @@ func (a *Publisher) apply(ctx context.Context, c *client.Client, f ApplyFlags) (
 	if len(f.accept) > 0 {
 		f.Accept = &f.accept
 	}
-	f.ExpectedContentHash = cmp.Or(f.ExpectedContentHash, plan.PlanHash)
+	if f.ExpectedContentHash == "" {
+		f.ExpectedContentHash, f.Unreviewed = plan.PlanHash, true
+	}
+	f.Async = !f.Safe // Publish shows the progress of a trial
 	return a.Publish(ctx, c, f, plan)
 }
 
@@ -270,6 +273,12 @@ func (a *Publisher) Publish(ctx context.Context, c *client.Client, f ApplyFlags,
 	a.undoID = undoIDOfApply(result)
 	a.scoped = f.Scope != nil
 	a.printEndedChanges(result)
+	if gotTrial := !f.Safe && result.Change != nil && result.Change.Safe; gotTrial {
+		f.How.wait = f.How.wait || !f.waitGiven
+		if !a.JSON {
+			a.Notef("note: replay cannot judge this change, so it takes the safe path; --safe=false avoids that\n")
+		}
+	}
 	if plan != nil && result.Plan != nil {
 		result.Plan.Impact = plan.Impact
 	}

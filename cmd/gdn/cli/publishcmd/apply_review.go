@@ -2,7 +2,6 @@ package publishcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
@@ -27,44 +27,27 @@ func omitsProtection(p *client.Plan) bool {
 	return slices.ContainsFunc(p.Warnings, func(w plan.Problem) bool { return w.Code == change.CodeExposure })
 }
 
-// noteDrafts names the colleagues whose saved edits a plan would publish, and returns the doubt about that.
-// A caller that passes --expect has already chosen those edits.
-func (a *Publisher) noteDrafts(ctx context.Context, c *client.Client, p *client.Plan, f *ApplyFlags) ([]doubt, error) {
-	hasEditors := slices.ContainsFunc(p.Zones, func(z plan.ZoneChange) bool { return len(z.EditedBy) > 0 })
-	if !hasEditors || a.JSON || needsSecondPerson(p) {
-		return nil, nil
-	}
-	me, err := c.Whoami(ctx)
-	if err != nil {
-		return nil, err
+// noteColleagues names the colleagues whose saved edits a plan would publish.
+func (a *Publisher) noteColleagues(p *client.Plan) {
+	if a.JSON || needsSecondPerson(p) {
+		return
 	}
 	zones := 0
 	for _, z := range p.Zones {
-		others := colleaguesAmong(z.EditedBy, me.Email)
-		if len(others) == 0 {
+		if len(z.Colleagues) == 0 {
 			continue
 		}
 		zones++
 		if zones <= MaxEditLines {
-			a.Notef("note: this includes edits of %s that %s saved\n", z.Name.String(), strings.Join(others, " and "))
+			a.Notef("note: this includes edits of %s that %s saved\n", z.Name.String(), strings.Join(z.Colleagues, " and "))
 		}
 	}
 	if more := zones - MaxEditLines; more > 0 {
 		a.Notef("note: others have also edited %s; gdn plan -v names them\n", cmdutil.Count(more, "more zone"))
 	}
-	if zones == 0 || f.ExpectedContentHash != "" {
-		return nil, nil
-	}
-	next := "to publish only your edit, repeat the command that made it with --now"
-	if me.RequireReview {
-		next = "gdn review list shows the requests, which you can approve one at a time"
-	}
-	if len(p.Zones) > 1 {
-		next = "select other zones with --zone; " + next
-	}
-	declined := cmdutil.Hint(errors.New("nothing was published; all edits stay saved"), "%s", next)
-	return []doubt{{"This also publishes what your colleagues have saved.", "Publish their edits?", declined}}, nil
 }
+
+func isColleaguesEdit(e client.ImpactEffect) bool { return e.Code == evidence.CodeColleagueEdits }
 
 // requiresReview reports whether the caller's workspace is known to require a second person.
 func requiresReview(ctx context.Context, c *client.Client) bool {
@@ -109,15 +92,4 @@ func endOfRequest(ctx context.Context, c *client.Client, hash string) string {
 		text += " (by " + r.DecidedBy + ")"
 	}
 	return text + "."
-}
-
-// colleaguesAmong returns the addresses of the editors other than me.
-func colleaguesAmong(editors []string, me string) (others []string) {
-	for _, editor := range editors {
-		user := model.HoldersOfActor(editor).User
-		if user != "" && user != me && !slices.Contains(others, user) {
-			others = append(others, user)
-		}
-	}
-	return others
 }

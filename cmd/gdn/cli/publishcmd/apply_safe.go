@@ -33,7 +33,7 @@ func replayedPlan(ctx context.Context, c *client.Client, o client.PlanOptions) (
 
 // consent returns an error unless f, or the user at a terminal, consents to the plan. disruptive says
 // whether it needs --safe or --accept-disruption. The control plane checks the same again.
-func (a *Publisher) consent(ctx context.Context, c *client.Client, plan *client.Plan, disruptive bool, f *ApplyFlags, doubts []doubt) (err error) {
+func (a *Publisher) consent(ctx context.Context, c *client.Client, plan *client.Plan, disruptive bool, f *ApplyFlags) (err error) {
 	if err := a.checkShown(plan, f); err != nil {
 		return err
 	}
@@ -47,14 +47,21 @@ func (a *Publisher) consent(ctx context.Context, c *client.Client, plan *client.
 		if err := a.checkRefusal(unaccepted(needed, f.accept), repair); err != nil {
 			return err
 		}
-		f.accept, err = a.consentTo(ctx, "apply", needed, f.accept, doubts...)
+		f.accept, err = a.consentTo(ctx, "apply", needed, f.accept)
 		return err
 	case disruptive && !f.AcceptDisruption:
 		return cmdutil.Hint(errors.New("this plan can interrupt traffic; nothing was published"), "%s", a.disruptiveHint(plan, needed))
 	}
+	// No flag for blanket consent covers the edits of colleagues.
+	ofColleagues := slices.DeleteFunc(needed, func(e client.ImpactEffect) bool { return !isColleaguesEdit(e) })
+	if f.accept, err = a.consentTo(ctx, "apply", ofColleagues, f.accept); err != nil {
+		return err
+	}
+	if len(f.accept) > 0 {
+		f.takeSafePath()
+	}
 	a.noteOverrides(plan, f)
-	_, err = a.consentTo(ctx, "apply", nil, nil, doubts...)
-	return err
+	return nil
 }
 
 // beyondReplay reports whether the safe path refuses the plan if it is disruptive. Replay needs the
@@ -86,7 +93,8 @@ func withoutCheckedMarks(plan *client.Plan) *client.Plan {
 			line.Disruptive = line.Disruptive && line.Kind != "tls"
 			marked = marked || line.Disruptive
 		}
-		shown.Disruptive = shown.Disruptive || (z.Disruptive && marked)
+		z.Disruptive = z.Disruptive && marked
+		shown.Disruptive = shown.Disruptive || z.Disruptive
 	}
 	return &shown
 }
@@ -109,7 +117,7 @@ func (a *Publisher) noteOverrides(plan *client.Plan, f *ApplyFlags) {
 	if a.JSON {
 		return
 	}
-	harm := harmOf(plan)
+	harm := slices.DeleteFunc(harmOf(plan), isColleaguesEdit)
 	if f.AcceptDisruption && plan.Disruptive {
 		what := "the lines marked !"
 		if len(harm) > 0 {

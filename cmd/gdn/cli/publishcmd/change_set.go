@@ -68,22 +68,21 @@ func objectionsTo(ctx context.Context, c *client.Client, zoneName string, set cl
 	return refusal.Effects
 }
 
-// dropOwnDraft discards the saved edit of the item that op replaces, if it is only the caller's.
+// dropOwnDraft discards the saved edit of the item that op replaces, if that needs no consent.
 // Otherwise it returns the conflict, with the colleagues who would lose work.
 func (a *Publisher) dropOwnDraft(ctx context.Context, c *client.Client, zoneName string, op client.Operation, part string, f *ChangeFlags, conflict error) error {
 	preview, err := c.Discard(ctx, zoneName, client.DiscardRequest{Only: &[]string{part}, DryRun: true})
 	if err != nil {
 		return conflict
 	}
-	if len(preview.Warnings) > 0 {
+	if len(preview.Effects) > 0 {
 		named := *cmdutil.RefusalOf(conflict)
 		named.Detail = named.Cause + "; if it is dropped, " + strings.Join(preview.Warnings, ", and ")
 		named.Cause = ""
-		discard := remedy.Line(slices.Concat([]string{"discard", zoneName, part}, acceptFlags(lossesOf(preview)))...)
+		discard := remedy.Line(slices.Concat([]string{"discard", zoneName, part}, acceptFlags(preview.Effects))...)
 		return cmdutil.Hint(&named, "ask them first; %s", remedy.Then(a.Offer(remedy.DropTheirs, discard), a.CommandWith(nil, nil)))
 	}
-	// A scoped token is a pipeline's, and must not overwrite the work of its owner.
-	if me, err := c.Whoami(ctx); err != nil || me.Scope != nil || op.Op != "set" {
+	if op.Op != string(change.Set) { // any other operation would keep a part of the draft
 		return conflict
 	}
 	if err := a.checkReplacement(ctx, c, OperationEdit(zoneName, op), f); err != nil {

@@ -2,7 +2,6 @@ package publishcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -28,9 +27,8 @@ cannot be recovered.
 With PART, all other edits stay saved. A part is the host of a site, the name and type of a record
 set, or an object such as 'ruleset custom' or settings.
 
-The command names the colleagues whose edits it drops, the waiting changes that it makes fail, and
-the protections that the remaining edits lose. A terminal then asks. A script needs --accept for a
-part, and only gets a warning for a whole zone.`,
+The command needs consent if it drops a colleague's edits, makes a waiting change fail, or takes a
+protection from the remaining edits.`,
 		Example: `  gdn discard example.com www
   gdn discard example.com mail TXT
   gdn discard example.com 'ruleset custom'
@@ -65,41 +63,33 @@ func partsIn(words []string) (parts []string) {
 	return parts
 }
 
-// lossesOf returns the effects of a discard on others, given its dry run.
-func lossesOf(preview *client.RestoreResult) (effects []client.ImpactEffect) {
-	for _, loss := range preview.Warnings {
-		effects = append(effects, RemovalEffect(preview.Zones[0].Zone, "this discard", loss, preview.Fingerprint))
+// discard sends r. If that lacks consent, it shows the edits, and a terminal asks.
+func (a *Publisher) discard(ctx context.Context, c *client.Client, zoneName string, r client.DiscardRequest, accepted []string) (result *client.RestoreResult, _ error) {
+	send := func(accepted []string) (err error) {
+		if len(accepted) > 0 {
+			r.Accept = &accepted
+		}
+		result, err = c.Discard(ctx, zoneName, r)
+		return err
 	}
-	return effects
-}
-
-// discard sends r, with consent to the loss of other people's edits, or of a protection.
-func (a *Publisher) discard(ctx context.Context, c *client.Client, zoneName string, r client.DiscardRequest, accepted []string) (*client.RestoreResult, error) {
-	needsConsent := r.Only != nil || a.Interactive() // a script has always been able to reset a whole zone
-	if r.DryRun || !needsConsent {
-		return c.Discard(ctx, zoneName, r)
+	showEdits := func() error {
+		preview, err := c.Discard(ctx, zoneName, client.DiscardRequest{Only: r.Only, DryRun: true})
+		if err != nil {
+			return err
+		}
+		if !a.JSON {
+			a.printEdits(preview)
+			a.editsShown = true
+		}
+		if preview.SafeParts != nil {
+			a.alternatives = []string{a.Offer(remedy.DropWithSites, remedy.DiscardCommand(zoneName, preview.SafeParts...))}
+		} else if r.Only == nil {
+			a.alternatives = []string{"to drop only one site or record, name it after the zone"}
+		}
+		return nil
 	}
-	preview, err := c.Discard(ctx, zoneName, client.DiscardRequest{Only: r.Only, DryRun: true})
-	if err != nil {
-		return nil, err
-	}
-	needed := lossesOf(preview)
-	if len(unaccepted(needed, accepted)) > 0 && !a.JSON {
-		a.printEdits(preview)
-		a.editsShown = true
-	}
-	if len(needed) > 0 && r.Only == nil {
-		a.alternatives = []string{"to drop only one site or record, name it after the zone"}
-	}
-	if preview.SafeParts != nil {
-		a.alternatives = []string{a.Offer(remedy.DropWithSites, remedy.DiscardCommand(zoneName, preview.SafeParts...))}
-	}
-	refusal := errors.New("the discard affects other work; nothing was discarded")
-	if _, err := a.ConsentInstead(ctx, refusal, needed, accepted); err != nil {
-		return nil, err
-	}
-	r.IfFingerprint = preview.Fingerprint
-	return c.Discard(ctx, zoneName, r)
+	err := a.SendWithConsent(ctx, accepted, send, showEdits)
+	return result, err
 }
 
 func (a *Publisher) ZoneRestoreCommand() *cobra.Command {

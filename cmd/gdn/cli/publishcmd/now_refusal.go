@@ -105,7 +105,7 @@ func (n *nowEdit) explainDraft(ctx context.Context, conflict *client.Error) erro
 		advice = remedy.DropTheirs
 		shown += hintIndent + "ask first, because " + strings.Join(preview.Warnings, ", and ")
 	}
-	discard := remedy.Line(slices.Concat([]string{"discard", n.result.Zone}, parts, acceptFlags(lossesOf(preview)))...)
+	discard := remedy.Line(slices.Concat([]string{"discard", n.result.Zone}, parts, acceptFlags(preview.Effects))...)
 	return cmdutil.Hint(conflict, "%s", shown+hintIndent+a.thenRepeat(advice, discard))
 }
 

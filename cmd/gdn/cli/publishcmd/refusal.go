@@ -152,6 +152,10 @@ func (a *Publisher) offerAlternatives(ctx context.Context, c *client.Client, p *
 	if len(effects) == 0 && cmdutil.RefusalOf(err).Code != change.CodeRolledBack && !wasReverted(err) {
 		return
 	}
+	if slices.ContainsFunc(effects, isColleaguesEdit) {
+		a.alternatives = append(a.alternatives, "to publish only your edit, repeat the command that made it with --now; "+
+			"to publish a reviewed plan, pass the plan_hash of gdn plan --json to --expect")
+	}
 	if len(p.Zones) > MaxEditLines { // each zone costs a request
 		a.alternatives = append(a.alternatives, "gdn status shows how to drop the refused edits, and --zone selects other zones")
 		return

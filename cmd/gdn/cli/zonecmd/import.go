@@ -11,6 +11,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/publishcmd"
+	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/zoneimport"
@@ -21,7 +23,7 @@ const maxZoneFile = 64 << 20
 
 type importFlags struct {
 	client.ImportOptions
-	yesDelete bool
+	accept []string
 }
 
 func (a *Commands) importCommand() *cobra.Command {
@@ -48,14 +50,16 @@ and the provider's conventions are detected. Use - as FILE to read standard inpu
 With --axfr, the records come from a zone transfer instead. A TSIG key can be a key statement from
 tsig-keygen, or ALGORITHM:NAME:SECRET.
 
-New records are added. With --replace, records missing from the file are removed. If any line is
-invalid, nothing is changed. Errors and warnings are printed as FILE:LINE: message.`
+New records are added. With --replace, records missing from the file are removed. Removing more than
+30% of the records needs consent, or --yes-delete. If any line is invalid, nothing is changed.
+Errors and warnings are printed as FILE:LINE: message.`
 	flags := cmd.Flags()
 	flags.BoolVar(&f.Replace, "replace", false, "remove records that the file does not have")
 	flags.BoolVar(&f.DryRun, "dry-run", false, "list the edits and problems without saving")
 	flags.BoolVar(&f.Create, "create", false, "create the zone when it does not exist")
 	flags.BoolVar(&f.Strict, "strict", false, "import nothing if there are warnings or problems")
-	flags.BoolVar(&f.yesDelete, "yes-delete", false, "do not ask before --replace removes more than 30% of the records")
+	flags.BoolVar(&f.YesDelete, "yes-delete", false, "allow --replace to remove more than 30% of the records")
+	publishcmd.AcceptFlag(cmd, &f.accept, publishcmd.AcceptHelp)
 	transfer.register(cmd)
 	return cmd
 }
@@ -91,18 +95,13 @@ func (a *Commands) readZoneFile(ctx context.Context, c *client.Client, name, pat
 // importSource imports src into the named zone and prints the report.
 func (a *Commands) importSource(ctx context.Context, c *client.Client, name string, src *zoneimport.Source, f importFlags) error {
 	o := f.ImportOptions
-	if onTerminal := a.ReadSecret != nil; onTerminal && o.Replace && !o.DryRun && !f.yesDelete {
-		o.DryRun = true
-		preview, err := a.sendImport(ctx, c, name, src, o)
-		if err == nil && preview.MassRemoval {
-			err = a.confirmRemoval(ctx, name, src, preview)
-		}
-		if err != nil {
-			return err
-		}
-		o.DryRun, o.IfFingerprint = false, preview.Fingerprint
+	if len(f.accept) > 0 {
+		o.Accept = &f.accept
 	}
 	report, err := a.sendImport(ctx, c, name, src, o)
+	if onTerminal := a.ReadSecret != nil; onTerminal && cmdutil.RefusalOf(err).Code == change.CodeConsent {
+		report, err = a.confirmImport(ctx, c, name, src, o)
+	}
 	if err != nil {
 		return err
 	}
@@ -115,12 +114,26 @@ func (a *Commands) sendImport(ctx context.Context, c *client.Client, name string
 	progress.Done()
 	problem, ok := errors.AsType[*client.Error](err)
 	switch {
-	case !ok, problem.Code == "bad_query":
+	case !ok, problem.Code == "bad_query", problem.Code == change.CodeConsent:
 		return report, err
 	case problem.Status == http.StatusPreconditionFailed:
 		return nil, cmdutil.Hint(err, "the zone was edited after the preview; run the import again")
 	}
 	return nil, importError(src, problem, o.Strict)
+}
+
+// confirmImport shows the edits of an import that lacks consent, and makes exactly those if the user agrees.
+func (a *Commands) confirmImport(ctx context.Context, c *client.Client, name string, src *zoneimport.Source, o client.ImportOptions) (*client.ImportReport, error) {
+	o.DryRun = true
+	preview, err := a.sendImport(ctx, c, name, src, o)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.confirmRemoval(ctx, name, src, preview); err != nil {
+		return nil, err
+	}
+	o.DryRun, o.IfFingerprint = false, preview.Fingerprint
+	return a.sendImport(ctx, c, name, src, o)
 }
 
 // confirmRemoval shows a preview and returns an error unless the user accepts it.

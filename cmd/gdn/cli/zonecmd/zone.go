@@ -48,17 +48,22 @@ func (a *Commands) ZoneCommand() *cobra.Command {
 		Args:  cmdutil.Args(1, 1),
 		RunE:  a.showZone,
 	})
+	var accepted []string
 	remove := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a zone and everything in it (alias: rm)",
-		Args:  cmdutil.Args(1, 1),
+		Long: `Delete a zone and everything in it (alias: rm). Nodes serve it until the next apply.
+
+An unpublished zone cannot be recovered, so deleting a colleague's edits of it needs consent.`,
+		Args: cmdutil.Args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.Client()
 			if err != nil {
 				return err
 			}
 			signing, unknown := c.DNSSEC(cmd.Context(), args[0])
-			if err := c.DeleteZone(cmd.Context(), args[0]); err != nil {
+			send := func(accepted []string) error { return c.DeleteZoneAccepting(cmd.Context(), args[0], accepted) }
+			if err := a.SendWithConsent(cmd.Context(), accepted, send, nil); err != nil {
 				return err
 			}
 			a.Printf("deleted zone %s; %s\n", args[0], a.NotLive(args[0]))
@@ -68,6 +73,7 @@ func (a *Commands) ZoneCommand() *cobra.Command {
 			return nil
 		},
 	}
+	publishcmd.AcceptFlag(remove, &accepted, publishcmd.AcceptHelp)
 	cmd := cmdutil.Group("zone", "Manage zones and zone files", create, a.zoneListCommand(), show, remove, a.ZoneRestoreCommand(), a.importCommand(), a.verifyCommand(), a.exportCommand(),
 		a.consentCommand(), a.serialCommand(), a.delegationCommand())
 	cmd.AddCommand(a.claimCommands()...)
