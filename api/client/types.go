@@ -40,6 +40,8 @@ type Whoami struct {
 
 	AdminPublish  bool `json:"admin_publish,omitzero" doc:"Whether the workspace's admins may publish."`
 	RequireReview bool `json:"require_review,omitzero" doc:"Whether the workspace requires a second person to publish."`
+
+	Admission int `json:"admission,omitzero" doc:"A number that grows when a release moves checks from the clients into the control plane."`
 }
 
 // LiveVersion describes the live snapshot.

@@ -121,6 +121,7 @@ func (h *Handler) whoami(c *call) (client.Whoami, error) {
 		TokenID: p.TokenID, Email: p.Email, Operator: p.Operator,
 		Workspace: p.Workspace, WorkspaceName: p.WorkspaceName, Role: string(p.Role), Scope: tokenScopeOf(p.Scope),
 		AdminPublish: model.AdminsPublish(p), RequireReview: model.ReviewRequired(p),
+		Admission: client.Admission,
 	}, nil
 }
 

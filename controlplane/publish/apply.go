@@ -266,7 +266,7 @@ func (r *ApplyRequest) checkColleagues(d *draft, res *ApplyResult) error {
 func (r *ApplyRequest) terms(d *draft, queued bool) terms {
 	t := terms{
 		rules: applyRules, kind: change.KindApply, source: savedEdits, zones: d.Plan.Zones, author: change.AuthorOf(d.author), accept: r.Accept,
-		safe: r.Safe && queued, expectedHash: r.ExpectedContentHash, drafts: d.drafts, dryRun: r.DryRun,
+		safe: r.Safe && (queued || d.Live == nil), expectedHash: r.ExpectedContentHash, drafts: d.drafts, dryRun: r.DryRun,
 	}
 	if queued {
 		t.stage = onSubmission

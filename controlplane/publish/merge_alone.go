@@ -105,7 +105,7 @@ func RunBesideDrafts(z *change.Zone, content *change.ZoneContent, editors map[st
 	if err := rest.keepProtected(z, content, leftovers); err != nil || len(leftovers) == 0 {
 		return err
 	}
-	return rest.checkRolledBack(z)
+	return rest.checkRolledBack(z, content)
 }
 
 // find completes l from the zone on which the operations have run, and returns the leftovers of rollbacks.

@@ -38,7 +38,7 @@ func (m *merger) runProtected(ctx context.Context, z *change.Zone, c *change.Cha
 	if why := rest.whyUnprotected(content); why != nil {
 		return why
 	}
-	return rest.checkRolledBack(z)
+	return rest.checkRolledBack(z, content)
 }
 
 func mayExpose(e change.Edit) bool {
@@ -48,10 +48,14 @@ func mayExpose(e change.Edit) bool {
 
 // checkRolledBack refuses to serve new content without a protection that was rolled back, unless the
 // author accepts that. They may not know that it is gone.
-func (l leftBehind) checkRolledBack(z *change.Zone) error {
+func (l leftBehind) checkRolledBack(z *change.Zone, content *change.ZoneContent) error {
 	all, _ := build.UnprotectedPart(z.Saved, l.live, l.next)
 	ofDrafts, _ := build.UnprotectedPart(l.saved, l.live, l.next)
 	exposed := all.Except(ofDrafts)
+	if len(exposed) > 0 && l.mayBeRepair(content, nil) {
+		// The whole zone is served without such a rule already. Asking would stop every deploy.
+		exposed = exposed.Where(isForNamedHosts)
+	}
 	if len(exposed) == 0 {
 		return nil
 	}
@@ -63,6 +67,10 @@ func (l leftBehind) checkRolledBack(z *change.Zone) error {
 	why := change.Because(change.CodeExposure, "this edit would serve pages without %s, which was rolled back", exposed.Names())
 	why.Effects = []evidence.ImpactEffect{effect}
 	return change.WithFix(why, "publish that protection again first, or discard it if no page needs it")
+}
+
+func isForNamedHosts(f exposure.Finding) bool {
+	return f.Rule == nil || len(exposure.HostsOf(f.Rule)) > 0
 }
 
 // effectOf returns the effect that a new backend goes live without some saved protections.

@@ -30,6 +30,7 @@ type Conn struct {
 	http, bulk  *http.Client
 	maxError    int64
 	decodeError func(*http.Response) error
+	writeGuard  func(context.Context) error // may be nil
 }
 
 // NewConn validates the URL and token. hc may be nil. decodeError receives each unsuccessful
@@ -75,6 +76,13 @@ func (c *Conn) WithHeader(name, value string) *Conn {
 	return &out
 }
 
+// WithWriteGuard returns a copy of c that sends a request other than GET only if guard returns nil.
+func (c *Conn) WithWriteGuard(guard func(context.Context) error) *Conn {
+	out := *c
+	out.writeGuard = guard
+	return &out
+}
+
 // Request describes an API call. The body is nil, an io.Reader sent as contentType, or a value to
 // encode as JSON.
 type Request struct {
@@ -89,6 +97,12 @@ type Request struct {
 
 // Send performs r and returns the response if it is a 2xx. The caller must close its body.
 func (c *Conn) Send(ctx context.Context, r Request) (*http.Response, error) {
+	if c.writeGuard != nil && r.Method != http.MethodGet {
+		if err := c.writeGuard(ctx); err != nil {
+			return nil, err
+		}
+	}
+
 	var body io.Reader
 	switch b := r.Body.(type) {
 	case nil:

@@ -4,7 +4,6 @@ package compat
 
 import (
 	"archive/zip"
-	"crypto/x509"
 	"encoding/pem"
 	"fmt"
 	"net/http"
@@ -19,7 +18,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/test/support/testcert"
 	"github.com/guardyn-edge/guardyn/test/support/testdynamo"
 	"github.com/guardyn-edge/guardyn/test/support/testpasskey"
 	"github.com/guardyn-edge/guardyn/test/support/testpg"
@@ -494,15 +492,4 @@ func kill(t testing.TB, pid int) {
 	process, err := os.FindProcess(pid)
 	check(t, err)
 	check(t, process.Kill())
-}
-
-func writeCertificate(t testing.TB, dir string) { writeCertificateFor(t, dir, 200) }
-
-func writeCertificateFor(t testing.TB, dir string, years int) {
-	pair := testcert.New(&x509.Certificate{
-		DNSNames:  []string{"www.example.com"},
-		NotBefore: time.Unix(0, 0), NotAfter: time.Now().AddDate(years, 0, 0),
-	}, nil)
-	writeFile(t, dir, "cert.pem", string(pair.CertPEM))
-	writeFile(t, dir, "key.pem", string(pair.KeyPEM))
 }

@@ -52,36 +52,28 @@ func mixedFleet(t *testing.T, control, cli string) (g gdn, nodes []node, page *a
 
 func TestIntegrationMixedVersions(t *testing.T) {
 	t.Parallel()
-	for name, binaries := range map[string][2]string{
-		"current control plane, released CLI": {current(t), lastRelease.binary(t)},
-		"released control plane, current CLI": {lastRelease.binary(t), current(t)},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			g, nodes, page := mixedFleet(t, binaries[0], binaries[1])
-			g.run("record add example.com @ TXT trial")
-			g.run(applyTrial)
-			page.Store(1)
-			g.run("purge example.com --all --wait")
-			for _, n := range nodes {
-				n.expectDNS(t, "example.com", dns.TypeTXT, `"trial"`)
-				n.expectPage(t, "www.example.com", "1")
-			}
-			for _, command := range []string{
-				"status", "plan", "history", "audit", "node list", "keys check", "rollout status",
-				"rollout history", "pool status example.com", "purge list example.com",
-				"zone export example.com", "export -o zones",
-				"rollback --accept-disruption --wait",
-			} {
-				g.run(command)
-			}
-			g.run("sync -f zones")
-			for _, n := range nodes {
-				n.expectDNS(t, "example.com", dns.TypeTXT, "")
-			}
-			compareAdmin(t, "http://"+nodes[0].admin, "http://"+nodes[1].admin)
-		})
+	g, nodes, page := mixedFleet(t, current(t), lastRelease.binary(t))
+	g.run("record add example.com @ TXT trial")
+	g.run(applyTrial)
+	page.Store(1)
+	g.run("purge example.com --all --wait")
+	for _, n := range nodes {
+		n.expectDNS(t, "example.com", dns.TypeTXT, `"trial"`)
+		n.expectPage(t, "www.example.com", "1")
 	}
+	for _, command := range []string{
+		"status", "plan", "history", "audit", "node list", "keys check", "rollout status",
+		"rollout history", "pool status example.com", "purge list example.com",
+		"zone export example.com", "export -o zones",
+		"rollback --accept-disruption --wait",
+	} {
+		g.run(command)
+	}
+	g.run("sync -f zones")
+	for _, n := range nodes {
+		n.expectDNS(t, "example.com", dns.TypeTXT, "")
+	}
+	compareAdmin(t, "http://"+nodes[0].admin, "http://"+nodes[1].admin)
 }
 
 func TestIntegrationStagesWithAReleasedNode(t *testing.T) {
@@ -126,7 +118,8 @@ func TestIntegrationMixedFleetSignsAndUpdates(t *testing.T) {
 	for name, control := range map[string]string{"current": current(t), "released": lastRelease.binary(t)} {
 		t.Run(name+" control plane", func(t *testing.T) {
 			t.Parallel()
-			g, nodes, _ := mixedFleet(t, control, current(t))
+			g, nodes, _ := mixedFleet(t, control, control)
+			g = g.using(current(t))
 			g.run("dnssec enable example.com")
 			key := decode[tsigKey](t, g.run(addTSIGKey))
 			dnskey := nodes[0].awaitDNSKEY(t)

@@ -72,3 +72,19 @@ func TestIntegrationReleasedProviderPublishes(t *testing.T) {
 	tofu.run("apply -auto-approve")
 	n.expectDNS(t, "note.example.com", dns.TypeTXT, `"upgraded"`)
 }
+
+func TestIntegrationProviderNeedsACurrentControlPlane(t *testing.T) {
+	t.Parallel()
+	g := lastRelease.unpack(t, "terraform").using(lastRelease.binary(t))
+	g.serve(sqliteURL)
+	tofu := g.openTofu(moduleRoot)
+	writeFile(t, g.dir, "text_override.tf", `resource "guardyn_record_set" "txt" { contents = ["upgraded"] }`)
+	_, err := tofu.try("apply -auto-approve")
+	// OpenTofu wraps its messages.
+	if err == nil || !strings.Contains(strings.Join(strings.Fields(err.Error()), " "), upgradeFirst) {
+		t.Errorf("got %v", err)
+	}
+	if records := g.run("record list example.com"); strings.Contains(records, "upgraded") {
+		t.Errorf("the edit was saved:\n%s", records)
+	}
+}

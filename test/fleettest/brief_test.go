@@ -108,7 +108,7 @@ func TestANewPageNeedsNoWarningButANewRefusalDoes(t *testing.T) {
 		f.Publish()
 		f.crowd(5, "GET", "http://www.example.com/")
 		for path, status := range map[string]string{"/robots.txt": "200", "/admin": "403"} {
-			out := f.atTerminal(exitGood, strings.NewReader(""),
+			out := f.atTerminal(exitGood, strings.NewReader("y\n"),
 				"site", "set", "www.example.com", "--path", path, "--respond", "text", "--status", status, "--now")
 			if warns := strings.Contains(out, "warning:"); warns != (status == "403") {
 				t.Errorf("status %s:\n%s", status, out)

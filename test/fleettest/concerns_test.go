@@ -38,7 +38,7 @@ func TestAnEditRepeatsNoOlderWarning(t *testing.T) {
 		f.succeeds("site add shop.example.com --no-tls --now --origin " + f.Origin("shop"))
 		f.matches("site set shop.example.com --maintenance --now", "!warning")
 		f.matches("record add example.com old CNAME gone.example.com. --now", "warning: .*record old CNAME")
-		f.matches(f.customRules(`block http.path.startsWith("admin")`), "warning: .*rule 1 of custom")
+		f.matchesWithConsent(f.customRules(`block http.path.startsWith("admin")`), "warning: .*rule 1 of custom")
 		f.succeeds("record add example.com two TXT a --ttl 60")
 		f.succeeds("record add example.com two TXT b --ttl 90")
 		f.matches("apply --safe", "several TTLs")
@@ -70,7 +70,7 @@ func TestAnEditRepeatsTheWarningsOfWhatItEdits(t *testing.T) {
 		f.succeeds(setList("banned", "192.0.2.1\n"))
 		f.succeeds(setList("office", "192.0.2.2\n"))
 		const ban, office = `block http.path.startsWith("login") && in_list(ip.src, "banned")`, `allow in_list(ip.src, "office")`
-		f.succeeds(f.customRules(office, ban))
+		f.consents(f.customRules(office, ban))
 		f.matches(setList("office", "192.0.2.3\n"), "!can never match")
 		f.matches(setList("banned", "192.0.2.4\n"), "can never match")
 		f.matches(f.customRules(office, ban+` && http.method == "POST"`), "can never match")

@@ -46,6 +46,12 @@ func (f fleet) consents(words ...string) {
 	f.succeeds(command + f.isRefused(command, "--accept="))
 }
 
+// matchesWithConsent is like consents, but also matches the output of the repeated command.
+func (f fleet) matchesWithConsent(command string, patterns ...string) {
+	f.t.Helper()
+	f.matches(command+f.isRefused(command, "--accept="), patterns...)
+}
+
 func (f fleet) strangerGets(url string, status int) (body string) {
 	f.t.Helper()
 	resp, body, err := f.Nodes[0].Request(url)

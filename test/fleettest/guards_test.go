@@ -42,13 +42,17 @@ func TestASafeChangeSaysWhatAStrangerGets(t *testing.T) {
 			{"/a" + passwordFlag(t), "shop.example.com/a: a stranger gets 401"},
 			{"/b" + forward + "/verify", "(?s)/b added authentication service.*/b: a stranger gets 401"},
 			{"/b --sign-in https://id.example.net/", "/b: a stranger gets 302"},
+		} {
+			f.matches(setShop+"--now --path "+c.options, c.want, "is live")
+		}
+		for _, c := range []struct{ options, want string }{
 			{"/c" + forward, "warning: .*/c: a stranger is admitted; .* has no path"},
 			{"/d" + forward + "/health", "warning: .*/d: a stranger is admitted; .* policy covers shop.example.com/d"},
 			{"/e" + forward + "/verfy", "warning: .*/e: a stranger gets 404 instead"},
 			{"/f" + forward + "/hang", "/f was not tested .*did not respond in time.* gdn doctor shop.example.com"},
 			{"/g --forward-auth http://127.0.2.1/verify", "warning: .*/g: every visitor gets 508"},
 		} {
-			f.matches(setShop+"--now --path "+c.options, c.want, "is live")
+			f.matchesWithConsent(setShop+"--now --path "+c.options, c.want, "is live")
 		}
 		f.matches(setShop+"--origin-timeout 90s --now", "!stranger", "!not tested")
 		f.matches("check list example.com", `passed +2/2 +auth .*shop.example.com/a\b`, `failed +2/2 +auth .*shop.example.com/c\b`)
@@ -63,10 +67,10 @@ func TestAGuardThatNoNodeTestsIsNamed(t *testing.T) {
 		f := startFleet(t, 2)
 		origin, password := " --no-tls --origin "+f.Origin("page"), passwordFlag(t)
 		forward := " --forward-auth " + f.authService() + "/verify"
-		f.matches("site add shop.example.com --now"+origin+" --path /a"+password+" --path /z --forward-auth "+f.authService(),
+		f.matchesWithConsent("site add shop.example.com --now"+origin+" --path /a"+password+" --path /z --forward-auth "+f.authService(),
 			"/a, shop.example.com/z was not tested .*first version.*/z has no path.* gdn doctor shop.example.com", "!stranger gets")
 		f.matches("site add *.example.org --now"+origin+forward, `\*.example.org/: a stranger gets 401`, "!not tested")
-		f.matches("site add www.example.net --now"+origin+" --path /a --forward-auth "+closedOrigin+"/verify",
+		f.matchesWithConsent("site add www.example.net --now"+origin+" --path /a --forward-auth "+closedOrigin+"/verify",
 			"/a: every visitor gets 502, because the authentication service failed", "!the site's origin")
 
 		f.force("settings set example.com no_compare=on")

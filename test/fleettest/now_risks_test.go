@@ -100,7 +100,7 @@ func TestNowNeedsTheSavedProtectionOfASite(t *testing.T) {
 
 		file := w.fileWith("zone: example.com\nsites: {hr: {tls: none, origins: http://" + origin + "}}")
 		wantText(w.t, w.bob.leavesPlan(exitError, "sync --prune --yes-delete --now -f "+file), "without the block rule")
-		w.bob.matches("sync --prune --yes-delete --publish --dry-run -f "+file, "warning: .*without the block rule")
+		wantText(w.t, w.bob.leavesPlan(exitError, "sync --prune --yes-delete --publish -f "+file), "without the block rule")
 
 		refusal := w.bob.leavesPlan(exitError, add+" --now")
 		wantText(w.t, refusal, "ruleset custom by ann@example.com", "without the block rule")

@@ -1,11 +1,12 @@
 package fleettest_test
 
 import (
-	"testing"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
+	"testing"
 
 	"github.com/guardyn-edge/guardyn/protocol/remedy"
 )
@@ -160,6 +161,24 @@ func siteOverSender(policy string) func(*verdictFleet) verdictEdit {
 	}
 }
 
+// moveAfterRollback gives the wiki a new origin after a block with the given condition was rolled back.
+func moveAfterRollback(condition string) func(*verdictFleet) verdictEdit {
+	return func(v *verdictFleet) verdictEdit {
+		v.succeeds(v.setRule(condition, "block"))
+		v.Publish()
+		v.succeeds("rollback --zone example.com --emergency")
+		origin := "http://" + v.Origin("moved")
+		return verdictEdit{
+			edit: "site set wiki.example.com --origin " + origin, form: []string{wikiForm, "site", "origins", origin}, besideDraft: true,
+			check: func(isDone bool) {
+				if page := v.strangerGets(wikiURL+"private", http.StatusOK); strings.Contains(page, "moved") != isDone {
+					v.t.Errorf("a stranger gets %q", page)
+				}
+			},
+		}
+	}
+}
+
 var _ = verdictRows(
 	verdictRow{name: "a sign-in that admits everyone", effect: "stranger_admitted", setUp: signInAt("/health", http.StatusOK)},
 	verdictRow{name: "a sign-in whose service is mistyped", effect: "auth_untested", setUp: signInAt("/verfy", http.StatusNotFound)},
@@ -227,6 +246,9 @@ var _ = verdictRows(
 		e.besideDraft = true
 		return e
 	}},
+
+	verdictRow{name: "a move without the site's rolled-back rule", effect: "may_open", setUp: moveAfterRollback(`http.host == "wiki.example.com" && http.path == "/private"`)},
+	verdictRow{name: "a move without the zone's rolled-back rule", setUp: moveAfterRollback(`http.path == "/private"`)},
 
 	verdictRow{name: "a site in place of a mail sender", effect: "spf_sender_lost", setUp: siteOverSender("v=spf1 a mx -all")},
 	verdictRow{name: "a site beside a listed sender", setUp: siteOverSender("v=spf1 a ip4:192.0.2.0/24 -all")},

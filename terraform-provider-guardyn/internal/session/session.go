@@ -48,7 +48,7 @@ func Open(ctx context.Context, api *client.Client, o Options) (*Session, error) 
 	if who.Workspace == "" {
 		return nil, errors.New("the token belongs to no workspace; create one with gdn token create")
 	}
-	return &Session{API: api, Who: who, Options: o, zones: map[zone.Name]*Zone{}}, nil
+	return &Session{API: api.RequireAdmission(), Who: who, Options: o, zones: map[zone.Name]*Zone{}}, nil
 }
 
 // Zone is a session's access to one zone, which need not exist.

@@ -23,7 +23,14 @@ func (a *Invocation) Client() (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.ClientOf(t)
+	c, err := a.ClientOf(t)
+	if err != nil {
+		return nil, err
+	}
+	if a.Command != nil && needsAdmission(a.Command) {
+		return c.RequireAdmission(), nil
+	}
+	return c, nil
 }
 
 func (a *Invocation) ClientOf(t APITarget) (*client.Client, error) {

@@ -150,7 +150,7 @@ func (a *Publisher) publishRequest(ctx context.Context, c *client.Client, r *cli
 	f.ExpectedContentHash, f.Message = r.PlanHash, r.Message
 	f.How.timeout = nodesTimeout
 	f.takeSafePath()
-	return a.apply(ctx, c, f)
+	return a.apply(ctx, c.RequireAdmission(), f)
 }
 
 // RecentReviews returns the first page of requests. It only adds to a message, so it ignores errors.

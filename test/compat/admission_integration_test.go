@@ -1,0 +1,102 @@
+//go:build integration
+
+package compat
+
+import (
+	"crypto/x509"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/test/support/testcert"
+	"github.com/miekg/dns"
+)
+
+const upgradeFirst = "upgrade the control plane first"
+
+func TestIntegrationReleasedControlPlanePublishesOnlyWaysBack(t *testing.T) {
+	t.Parallel()
+	released, nodes, _ := mixedFleet(t, lastRelease.binary(t), lastRelease.binary(t))
+	g := released.using(current(t))
+	expectNote := func(want string) {
+		t.Helper()
+		for _, n := range nodes {
+			n.expectDNS(t, "note.example.com", dns.TypeTXT, want)
+		}
+	}
+	writeCertificate(t, g.dir)
+	const upload = "tls add example.com www --cert cert.pem --key key.pem"
+	for _, command := range []string{
+		"status", "plan", "history", "audit", "node list", "keys check", "rollout status", "rollout history",
+		"pool status example.com", "purge example.com --all --wait", "purge list example.com", "export -o zones",
+	} {
+		g.run(command)
+	}
+
+	g.run("record add example.com note TXT saved")
+	saved := g.run("zone export example.com")
+	for _, command := range []string{
+		applyDirect, applyTrial, "sync -f zones", "sync -f zones --now", "discard example.com", "zone rm example.com",
+		"zone import example.com zone --replace", "record add example.com other TXT a --now", "record add example.com other TXT a --publish",
+		"site set www.example.com --maintenance --response-header X-A:b --now", upload + " --now",
+	} {
+		if out, err := g.try(command); err == nil || !strings.Contains(out+err.Error(), upgradeFirst) {
+			t.Errorf("gdn %s: got %v\n%s", command, err, out)
+		}
+	}
+	if now := g.run("zone export example.com"); now != saved {
+		t.Errorf("the refused commands changed the zone to:\n%s", now)
+	}
+	expectNote("")
+
+	released.run(applyDirect)
+	g.run("rollback --emergency")
+	expectNote("")
+	released.run("discard example.com")
+
+	published := decode[struct {
+		Change struct {
+			ID string `json:"id"`
+		} `json:"change"`
+	}](t, released.run("record add example.com note TXT live --now --json"))
+	expectNote(`"live"`)
+	g.run("undo " + published.Change.ID)
+	expectNote("")
+
+	released.run("record add example.com note TXT again --now")
+	g.run("rollback")
+	expectNote("")
+	released.run("discard example.com")
+
+	g.run("site set www.example.com --maintenance --maintenance-exempt 192.0.2.7 --now")
+	if _, err := request(http.MethodGet, "http://"+nodes[0].http, "", http.Header{"Host": {"www.example.com"}}); err == nil || !strings.Contains(err.Error(), "503") {
+		t.Errorf("a paused site: got %v", err)
+	}
+	g.run("site set www.example.com --maintenance=false --now")
+	nodes[0].expectPage(t, "www.example.com", "0")
+}
+
+func TestIntegrationReleasedControlPlaneRenewsCertificates(t *testing.T) {
+	t.Parallel()
+	released, _, _ := mixedFleet(t, lastRelease.binary(t), lastRelease.binary(t))
+	g := released.using(current(t))
+	for _, years := range []int{100, 200} {
+		writeCertificateFor(t, g.dir, years)
+		g.run("tls add example.com www.example.com --cert cert.pem --key key.pem --publish --timeout 10m")
+	}
+	if status := decode[object](t, g.run("status --json")); status["has_unpublished_changes"] != false {
+		t.Errorf("the renewal is not live: %v", status)
+	}
+}
+
+func writeCertificate(t testing.TB, dir string) { writeCertificateFor(t, dir, 200) }
+
+func writeCertificateFor(t testing.TB, dir string, years int) {
+	pair := testcert.New(&x509.Certificate{
+		DNSNames:  []string{"www.example.com"},
+		NotBefore: time.Unix(0, 0), NotAfter: time.Now().AddDate(years, 0, 0),
+	}, nil)
+	writeFile(t, dir, "cert.pem", string(pair.CertPEM))
+	writeFile(t, dir, "key.pem", string(pair.KeyPEM))
+}
