@@ -76,9 +76,9 @@ func TestPHPEntryWarnsOnceOfItsHtaccess(t *testing.T) {
 		s.write("/v1/data/.htaccess", "Require all denied")
 		s.write("/v2/data/.htaccess", "Require all denied")
 		s.add(s.php("/assets"))
-		publishBackup := setShop + "--now --php-static /assets,/data/backup.zip"
-		s.succeeds(publishBackup + s.isRefused(publishBackup, "/data/.htaccess"))
-		wantText(s.t, s.succeeds(setShop+"--now --php-static /assets,/data"), "nodes ignore /data/.htaccess")
+		for _, entry := range []string{"/data/backup.zip", "/data"} {
+			s.matchesWithConsent(setShop+"--now --php-static /assets,"+entry, "nodes ignore /data/.htaccess")
+		}
 		if out := s.succeeds(setShop + "--now --php-root " + s.root + "/v2"); strings.Contains(out, ".htaccess") {
 			t.Errorf("a release repeats the warning:\n%s", out)
 		}

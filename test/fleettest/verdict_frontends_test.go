@@ -147,6 +147,7 @@ func throughAPI(v *verdictFleet, e verdictEdit) func([]string) outcome {
 	return func(accept []string) outcome {
 		err := send(accept)
 		if err == nil {
+			time.Sleep(time.Minute) // for a trial
 			return outcome{isDone: true}
 		}
 		refusal, isRefusal := errors.AsType[*client.Error](err)

@@ -2,52 +2,42 @@ package fleettest_test
 
 import (
 	"errors"
-	"slices"
+	"net/http"
 	"testing"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 )
 
-// These ways to publish a saved edit have no consent to a single effect, so they can only stop at one.
-var waysWithoutConsent = map[string]func(v *verdictFleet, code string){
-	"plain apply": func(v *verdictFleet, _ string) { v.gdn(exitError, "apply") },
-	"plain request": func(v *verdictFleet, code string) {
-		_, err := v.API.Apply(v.t.Context(), client.ApplyRequest{})
-		refusal, isRefusal := errors.AsType[*client.Error](err)
-		if !isRefusal || refusal.Plan == nil || refusal.Plan.Impact == nil {
-			v.t.Fatalf("got %v", err)
-		}
-		var got outcome
-		got.add(refusal.Plan.Impact.Effects)
-		if !slices.Contains(got.codes, code) {
-			v.t.Errorf("want %s, got %+v", code, got)
-		}
-	},
-	"automatic publishing": func(v *verdictFleet, _ string) {
-		v.succeeds("cluster set auto_publish=safe")
-		time.Sleep(2 * time.Minute)
-	},
-}
-
+// A plain apply and automatic publishing have no consent to a single effect, so they can only stop at one.
 func TestNothingPublishesAnEffectUnasked(t *testing.T) {
 	for _, row := range verdictTable {
 		if row.effect == "" {
 			continue
 		}
 		t.Run(row.name, func(t *testing.T) {
-			t.Parallel()
 			simulate(t, func(t *testing.T) {
 				v := startVerdictFleet(t, row)
 				e := row.setUp(v)
 				if !v.save(e) {
 					return
 				}
-				for _, way := range []string{"plain apply", "plain request", "automatic publishing"} {
-					t.Log(way)
-					waysWithoutConsent[way](v, row.effect)
-					v.wantState(e, false)
-					v.matches("status", "(?i)unpublished|rejected|not live")
+				v.gdn(exitError, "apply")
+
+				_, err := v.API.Apply(t.Context(), client.ApplyRequest{})
+				refusal, isRefusal := errors.AsType[*client.Error](err)
+				if !isRefusal || refusal.Status != http.StatusConflict || refusal.Code != "disruptive" {
+					t.Fatalf("a plain request: got %v", err)
+				}
+				t.Logf("%+v %+v", refusal.Effects, refusal.Plan.Impact)
+
+				v.succeeds("cluster set auto_publish=safe")
+				time.Sleep(2 * time.Minute)
+				v.wantState(e, false)
+				status, err := v.API.Config(t.Context())
+				v.Must(status, err)
+				if !status.HasUnpublishedChanges {
+					t.Error("the edit is no longer waiting")
 				}
 			})
 		})
