@@ -263,7 +263,10 @@ func (a *Publisher) withholdHarmful(ctx context.Context, pre *build.Preview, sel
 		if why == "" {
 			continue
 		}
-		attempt := model.ZoneAttempt{Zone: z.ID, Version: pre.Live.Version, Reason: why, Withheld: true}
+		attempt := model.ZoneAttempt{Zone: z.ID, Reason: why, Withheld: true}
+		if pre.Live != nil { // the first version can have effects too
+			attempt.Version = pre.Live.Version
+		}
 		if attempt.Edits, err = change.Fingerprints(live, next); err != nil {
 			return err
 		}

@@ -7,8 +7,8 @@ import (
 )
 
 func TestOrdinaryEditsOfTwoPeopleMeetNoQuestion(t *testing.T) {
-	// These edits have few samples, and say so.
-	untested := regexp.MustCompile(`warning: .* matched none of .*`)
+	// There are few samples, and a list comes before its rule.
+	expected := regexp.MustCompile(`warning: .* (matched none of|No rule uses this list).*`)
 	simulate(t, func(t *testing.T) {
 		w := startQuietWiki(t)
 		w.succeeds("workspace admin-publish Acme on")
@@ -46,7 +46,7 @@ func TestOrdinaryEditsOfTwoPeopleMeetNoQuestion(t *testing.T) {
 		}
 		for i, edit := range edits {
 			out := people[i%2].atTerminal(exitGood, strings.NewReader(""), words(edit)...)
-			out = untested.ReplaceAllString(out, "")
+			out = expected.ReplaceAllString(out, "")
 			if strings.Contains(out, "[y/N]") || strings.Contains(out, "warning:") {
 				t.Errorf("gdn %s:\n%s", edit, out)
 			}

@@ -29,7 +29,6 @@ func TestNothingPublishesAnEffectUnasked(t *testing.T) {
 				if !isRefusal || refusal.Status != http.StatusConflict || refusal.Code != "disruptive" {
 					t.Fatalf("a plain request: got %v", err)
 				}
-				t.Logf("%+v %+v", refusal.Effects, refusal.Plan.Impact)
 
 				v.succeeds("cluster set auto_publish=safe")
 				time.Sleep(2 * time.Minute)
@@ -39,6 +38,7 @@ func TestNothingPublishesAnEffectUnasked(t *testing.T) {
 				if !status.HasUnpublishedChanges {
 					t.Error("the edit is no longer waiting")
 				}
+				v.matches("status", "not published automatically|can interrupt traffic")
 			})
 		})
 	}
