@@ -32,9 +32,9 @@ type SyncRequest struct {
 	KeepZones bool `json:"keep_zones,omitzero"`
 
 	Publish  bool     `json:"publish,omitzero" doc:"Compare the files with the live zones, and send the differences as one change on the safe path. They are saved when they go live."`
-	Alone    bool     `json:"alone,omitzero" doc:"With publish, refuse to go live without a saved protection, or without the saved content of a new zone."`
+	Alone    bool     `json:"alone,omitzero" doc:"With publish, refuse to go live without the saved content of a new zone."`
 	Message  string   `json:"message,omitempty" doc:"With publish, the reason to record in the history."`
-	Accept   []string `json:"accept,omitempty" doc:"With publish, the accept values of the effects that are intended."`
+	Accept   []string `json:"accept,omitempty" doc:"The accept values of the effects that are intended."`
 	Override string   `json:"override,omitempty" doc:"An operator's reason to publish during a freeze."`
 }
 
@@ -45,8 +45,10 @@ type SyncResult struct {
 	// Ignored lists the zones that have no file and are not pruned.
 	Ignored []string `json:"ignored,omitempty"`
 	// NeedPrune and NeedYesDelete list the zones that cannot be saved without that option.
-	NeedPrune     []string `json:"need_prune,omitempty"`
-	NeedYesDelete []string `json:"need_yes_delete,omitempty"`
+	NeedPrune     []string       `json:"need_prune,omitempty"`
+	NeedYesDelete []string       `json:"need_yes_delete,omitempty"`
+	Effects       []ImpactEffect `json:"effects,omitempty" doc:"What needs consent whatever the traffic: the removals that prune and yes_delete do not allow, and the reversals of edits made since the last sync. The plan has the reversals too."`
+	Adopts        bool           `json:"adopts,omitzero" doc:"Whether to send the sync even if it has no edits, because its files have taken up edits made since the last one. Only a dry run sets it."`
 	// Fingerprints identifies these changes, for SyncRequest.Expected.
 	Fingerprints map[string]string `json:"fingerprints"`
 	// States gives the state that each zone with a file would have. Only a dry run sets it.

@@ -25,7 +25,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/protocol/archive"
-	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -62,8 +61,6 @@ var sentinels = []struct {
 		"control plane, whose database may have been restored from an old backup. The node keeps serving."},
 	{nodeproto.ErrRecoveryPending, http.StatusConflict, nodeproto.CodeRecoveryPending, ""},
 	{model.ErrConflict, http.StatusConflict, "conflict", ""},
-	{gitops.ErrPruneRequired, http.StatusConflict, "prune_required", ""},
-	{gitops.ErrMassRemoval, http.StatusConflict, "mass_removal", ""},
 	{history.ErrAuditExport, http.StatusConflict, "audit_export_mismatch", ""},
 	{model.ErrKeyMismatch, http.StatusInternalServerError, "key_mismatch", "The signing key does not match this control plane's GUARDYN_CONFIG_PUBLIC_KEYS; nothing was published. Check that list and GUARDYN_CONFIG_SIGNING_KEY."},
 	{model.ErrKeyReused, http.StatusUnprocessableEntity, "idempotency_key_reused", "This Idempotency-Key was already used for a " +

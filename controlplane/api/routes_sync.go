@@ -19,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/controlplane/review"
+	"github.com/guardyn-edge/guardyn/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
@@ -84,7 +85,7 @@ func (s *syncHandler) serve(c *call, dryRun bool) error {
 	if err != nil {
 		return err
 	}
-	o := gitops.Options{DryRun: dryRun, Prune: in.Prune, YesDelete: in.YesDelete, Expected: in.Expected, KeepZones: in.KeepZones}
+	o := gitops.Options{DryRun: dryRun, Prune: in.Prune, YesDelete: in.YesDelete, Expected: in.Expected, KeepZones: in.KeepZones, Accept: in.Accept}
 	out, err := s.sync(reserved.Attach(c.r.Context()), c.principal, wanted, o, in)
 	if err != nil {
 		return err
@@ -102,11 +103,12 @@ func (s *syncHandler) serve(c *call, dryRun bool) error {
 
 func (s *syncHandler) sync(ctx context.Context, p model.Principal, wanted []*gitops.Zone, o gitops.Options, in client.SyncRequest) (out client.SyncResult, err error) {
 	var res filesync.Result
-	consents := in.Override != "" || len(in.Accept) > 0
-	hasPublishOptions := consents || in.Message != "" || in.Alone
-	switch {
+	hasPublishOptions := in.Override != "" || in.Message != "" || in.Alone
+	switch malformed := rollout.CheckAccepted(in.Accept); {
 	case !in.Publish && hasPublishOptions:
-		err = model.Malformed("", "publish", "malformed", "alone, message, accept and override apply only to a sync with publish")
+		err = model.Malformed("", "publish", "malformed", "alone, message and override apply only to a sync with publish")
+	case malformed != nil:
+		err = model.JoinProblems(malformed)
 	case !in.Publish:
 		res.Edits, err = s.syncer.Sync(ctx, p, wanted, o)
 	default:
@@ -117,6 +119,7 @@ func (s *syncHandler) sync(ctx context.Context, p model.Principal, wanted []*git
 	}
 	out = syncResultOf(res.Edits, o)
 	out.Plan, out.Refusal, out.Change = dryRunOf(res.ChangeResult), reasonOf(res.Refusal), changeOf(res.Change)
+	out.Adopts = o.DryRun && res.Edits.MovesBase && s.maySend(p, in)
 	if res.Change != nil {
 		out.Synced = res.Change.State == change.Published
 	}
@@ -137,6 +140,12 @@ func (s *syncHandler) sync(ctx context.Context, p model.Principal, wanted []*git
 	}
 	out.States = zoneStatesOf(p, states, true, nil, status.Observations{})
 	return out, nil
+}
+
+// maySend reports whether p may make the request of a dry run for real.
+func (s *syncHandler) maySend(p model.Principal, in client.SyncRequest) bool {
+	mayEdit := s.syncer.Authorize(p, false) == nil && model.ScopeAllows(p.Scope, model.TokenEdit)
+	return mayEdit && (!in.Publish || publish.MayChange(p) == nil)
 }
 
 // addSyncObjects adds the values of the edited objects, as far as the limit allows.
@@ -221,6 +230,7 @@ func syncResultOf(plan *gitops.Plan, o gitops.Options) client.SyncResult {
 	out := client.SyncResult{Synced: !o.DryRun && len(plan.Zones) > 0, Ignored: plan.Ignored, Fingerprints: plan.Fingerprints()}
 	out.Warnings = problemsOf(model.ProblemsOf(plan.Warnings))
 	out.NeedPrune, out.NeedYesDelete = plan.Blocked(o)
+	out.Effects = plan.Effects
 	for _, d := range plan.Zones {
 		z := client.SyncZone{Zone: d.Zone, Sign: d.Sign, Records: d.Records, Removed: d.Removed}
 		z.Edits = slices.Grow(z.Edits, len(d.Edits))

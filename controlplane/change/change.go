@@ -189,6 +189,8 @@ type Request struct {
 	AgreedWith string `json:"agreed_with,omitempty"`
 	// ChecksDrafts marks operations that must not go live without the saved edits that they may rely on.
 	ChecksDrafts bool `json:"checks_drafts,omitzero"`
+	// Syncs marks operations that make zones match their files; see SyncBase.
+	Syncs bool `json:"syncs,omitzero"`
 	// Pauses marks operations that only put a site into maintenance; see PriorityPause.
 	Pauses bool `json:"pauses,omitzero"`
 	// Resumes marks operations that only end a site's maintenance.
@@ -423,6 +425,8 @@ type Content struct {
 	Reviewed []string `json:"reviewed,omitempty"`
 	// Effects holds what replay predicted for the zones. It is set on publication.
 	Effects []evidence.ImpactEffect `json:"effects,omitempty"`
+	// Adopted holds what a sync's files have for the entries of each SyncBase, also in zones without edits.
+	Adopted map[zone.ID][]Edit `json:"adopted,omitempty"`
 	// Answer is the response to a request with an idempotency key, without the version.
 	Answer []byte `json:"answer,omitempty"`
 }

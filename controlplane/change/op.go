@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
@@ -33,6 +34,8 @@ type Op struct {
 	// KeepTTL and KeepProxied take these properties from the existing records.
 	KeepTTL     bool `json:"keep_ttl,omitzero"`
 	KeepProxied bool `json:"keep_proxied,omitzero"`
+	// Keep takes from the existing object the part that a sync leaves alone; see gitops.Keep.
+	Keep bool `json:"keep,omitzero"`
 	// The item must meet these conditions, if they are set.
 	IfExists *bool  `json:"if_exists,omitzero"`
 	IfValue  *Value `json:"if_value,omitzero"`
@@ -312,6 +315,13 @@ func (op Op) object(have Value) (Value, error) {
 	if err != nil || !op.Value.Exists() {
 		return Value{}, err
 	}
-	body, err := k.JSON.Inherit(op.Value.JSON(), have.JSON())
-	return ObjectValue(k, body), cmp.Or(k.JSON.CheckWrite(have.JSON(), op.Value.JSON()), err)
+	written := op.Value.JSON()
+	if op.Keep {
+		written, err = gitops.Keep(k, written, have.JSON())
+		if err != nil {
+			return Value{}, err
+		}
+	}
+	body, err := k.JSON.Inherit(written, have.JSON())
+	return ObjectValue(k, body), cmp.Or(k.JSON.CheckWrite(have.JSON(), written), err)
 }

@@ -79,12 +79,24 @@ func (content ZoneContent) overwrites(kind Kind, old, next *zone.Zone) (*Item, e
 		if agrees || e.ServesAs(earlier, decided) {
 			continue
 		}
+		if resolved && content.keepsAll(Edit{e.Item, earlier, decided}, e.After) {
+			continue
+		}
 		// An undo writes only its own fields, and any other change the whole item.
 		if kind != KindRevert || !e.mergesAfter(old, next, earlier, decided) {
 			return &e.Item, nil
 		}
 	}
 	return nil, nil
+}
+
+// keepsAll reports whether content is a sync that leaves a later edit, such as a pause, in its result.
+func (content ZoneContent) keepsAll(later Edit, result Value) bool {
+	if !slices.ContainsFunc(content.Ops, func(op Op) bool { return op.Keep && op.Item == later.Item }) {
+		return false
+	}
+	merged, ok := later.Merge(result)
+	return ok && later.ServesAs(merged.After, result)
 }
 
 // mergesAfter reports whether the step from old to next, which turned the item from earlier into

@@ -40,6 +40,8 @@ type Store interface {
 	// ReadZone returns a zone's content from one consistent read, or ErrNotFound if the zone is not
 	// in workspace ws.
 	ReadZone(ctx context.Context, ws string, id zone.ID) (model.ZoneContent, error)
+	// SyncBase returns the entries of a zone's change.SyncBase. Each write of an object maintains them.
+	SyncBase(ctx context.Context, id zone.ID) ([]model.ObjectRow, error)
 	// ChangeZones saves the changes in order, with their audit entries, in one transaction. It
 	// returns a *ZoneChangedError if a new zone already exists in ws, or if any other zone is not in
 	// ws at the given revision. It returns a *ZoneClashError as CreateZone does.

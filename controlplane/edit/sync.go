@@ -7,9 +7,11 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/protocol/gitops"
+	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
 
@@ -43,14 +45,14 @@ func (y *Syncer) Sync(ctx context.Context, p model.Principal, wanted []*gitops.Z
 			return nil, &model.ProblemsError{Problems: refused}
 		}
 		plan := &run.plan
-		if o.DryRun || len(plan.Zones) == 0 {
+		if o.DryRun || (len(plan.Zones) == 0 && !plan.MovesBase) {
 			return plan, nil
 		}
-		if err := plan.CheckRemovals(o); err != nil {
-			return nil, err
+		if why := change.SyncRefusal(plan.Effects, o.Accept); why != nil {
+			return nil, why
 		}
 		// Deletions come last, because owning a parent zone is what permits creating its child.
-		err = y.save(ctx, p, slices.Concat(run.changes[gitops.Add], run.changes[gitops.Change], run.changes[gitops.Remove]))
+		err = y.save(ctx, p, slices.Concat(run.changes[gitops.Add], run.changes[gitops.Change], run.changes[gitops.Remove]), run.synced)
 		if err == nil {
 			return plan, nil
 		}
@@ -65,7 +67,10 @@ func (y *Syncer) Sync(ctx context.Context, p model.Principal, wanted []*gitops.Z
 	}
 }
 
-func (y *Syncer) save(ctx context.Context, p model.Principal, changes []model.ZoneChange) error {
+func (y *Syncer) save(ctx context.Context, p model.Principal, changes []model.ZoneChange, synced map[zone.ID][]model.ObjectRow) error {
+	for id, objects := range synced {
+		changes = append(changes, model.ZoneChange{Zone: model.ZoneRow{ID: id}, Synced: objects})
+	}
 	err := y.store.ChangeZones(ctx, p.Workspace, changes)
 	if _, ok := errors.AsType[*model.ZoneClashError](err); ok {
 		return model.ClashToProblem(err)
@@ -86,6 +91,7 @@ type syncRun struct {
 
 	plan     gitops.Plan
 	changes  map[string][]model.ZoneChange // by sign
+	synced   map[zone.ID][]model.ObjectRow // the new values of the sync bases
 	problems []model.Problem
 	reserved int64 // bytes of memory for the saved zones that change
 }
@@ -100,6 +106,7 @@ func (y *Syncer) begin(ctx context.Context, p model.Principal, o gitops.Options)
 		return nil, err
 	}
 	r := &syncRun{Syncer: y, p: p, options: o, nameServers: nameServers, rows: map[string]model.ZoneRow{}, changes: map[string][]model.ZoneChange{}}
+	r.synced = map[zone.ID][]model.ObjectRow{}
 	for page := (model.Page{Limit: model.MaxPage}); ; {
 		l, err := y.zones.ListZones(ctx, p, page)
 		if err != nil {
@@ -170,12 +177,16 @@ func (r *syncRun) compareSaved(ctx context.Context, row model.ZoneRow, want *git
 		content.Records = slices.DeleteFunc(content.Records, func(saved model.RecordRow) bool { return want.Ignores(saved.Record) })
 	}
 	diff := gitops.Compare(have, want)
+	if err := r.compareBase(ctx, row, have, want, diff); err != nil {
+		return err
+	}
 	if diff == nil {
 		return memory.Grow(ctx, -cost) // nothing of the zone is retained
 	}
 	r.reserved += cost
-	change, err := r.add(ctx, row, content.Records, have, want, diff)
-	r.changes[diff.Sign] = append(r.changes[diff.Sign], change)
+	rows, err := r.add(ctx, row, content.Records, have, want, diff)
+	rows.Indirect = true
+	r.changes[diff.Sign] = append(r.changes[diff.Sign], rows)
 	return err
 }
 
@@ -206,6 +217,10 @@ func (r *syncRun) completeFile(ctx context.Context, row model.ZoneRow, have, wan
 		if err := r.ignoreHiddenValues(have, want); err != nil {
 			return err
 		}
+		if err := want.KeepCurrent(have); err != nil {
+			return err
+		}
+		r.plan.Warnings = append(r.plan.Warnings, pauseWarnings(want)...)
 	}
 	completeNameServers(want, have, r.nameServers)
 	return nil
@@ -232,13 +247,16 @@ func (r *syncRun) ignoreHiddenValues(have, want *gitops.Zone) (err error) {
 // add adds a difference to the plan, and returns its rows. It collects the problems of all zones.
 func (r *syncRun) add(ctx context.Context, row model.ZoneRow, records []model.RecordRow, have, want *gitops.Zone, diff *gitops.Diff) (model.ZoneChange, error) {
 	r.plan.Zones = append(r.plan.Zones, diff)
-	change, err := r.zones.change(r.p, row, records, want, diff, r.options.DryRun)
+	if effect, needed := diff.RemovalEffect(r.options); needed {
+		r.plan.Effects = append(r.plan.Effects, effect)
+	}
+	rows, err := r.zones.change(r.p, row, records, want, diff, r.options.DryRun)
 	if err == nil {
 		err = r.zones.guard.diff(ctx, r.p, row, have, want, diff)
 	}
 	if invalid, ok := errors.AsType[*model.ProblemsError](err); ok {
 		r.problems = append(r.problems, invalid.Problems...)
-		return change, nil
+		return rows, nil
 	}
-	return change, err
+	return rows, err
 }

@@ -1,12 +1,10 @@
 package edit
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"time"
 
-	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/text/certfile"
 	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
@@ -15,11 +13,10 @@ import (
 // Codes of a sync's warnings about uploaded certificates.
 const (
 	codeCertificateIgnored = "certificate_ignored"
-	codeCertificateOlder   = "certificate_older"
+	codeRenewalKept        = "renewal_kept" // as in a rollback
 )
 
-// uploadWarnings names the certificates of a file that a sync does not use, and those that would replace
-// their renewal. have is nil for a new zone.
+// uploadWarnings names the certificates of a file that a sync does not use. have is nil for a new zone.
 func uploadWarnings(have, want *gitops.Zone) (warnings []plan.Problem) {
 	current, inFile := have.Uploads(), want.Uploads()
 	for _, host := range slices.Sorted(maps.Keys(inFile)) {
@@ -31,10 +28,9 @@ func uploadWarnings(have, want *gitops.Zone) (warnings []plan.Problem) {
 		case want.IgnoreCertificates[host]:
 			warn(codeCertificateIgnored, "the host keeps what it has, because it is under "+gitops.IgnoreCertificatesKey,
 				"remove its unused certificate from tls_hosts")
-		case change.Renews(inFile[host], current[host]):
-			until := kinds.UploadedUntil(current[host]).UTC().Format(time.DateOnly)
-			warn(codeCertificateOlder, "the file's certificate replaces a newer one, which is valid until "+until,
-				fmt.Sprintf("if a hook renews it, add %s: [%q] to the file", gitops.IgnoreCertificatesKey, host))
+		case certfile.Supersedes(inFile[host].Certificate, current[host].Certificate):
+			warn(codeRenewalKept, "the host keeps its certificate, which was issued after that of the file",
+				"list the host under "+gitops.IgnoreCertificatesKey+", or return to the older one with gdn tls add")
 		}
 	}
 	return warnings

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
 
 // maxSyncEdits limits a sync that is published as one change. Nothing else can be published while its
@@ -33,6 +34,8 @@ type LiveSync struct {
 	Targets []SyncTarget
 	// RefusedOrigins holds a problem for each new origin of a site that nodes must not contact.
 	RefusedOrigins []model.Problem
+	// Synced holds the new values of the zones' sync bases.
+	Synced map[zone.ID][]model.ObjectRow
 
 	creations []model.ZoneChange
 }
@@ -63,6 +66,7 @@ func (y *Syncer) CompareLive(ctx context.Context, p model.Principal, wanted []*g
 		return nil, err
 	}
 	live.result.Plan = run.plan
+	live.result.Synced = run.synced
 	live.result.RefusedOrigins = run.refusedOrigins()
 	return &live.result, nil
 }
@@ -98,7 +102,11 @@ func (r *liveRun) compare(ctx context.Context, row model.ZoneRow, want *gitops.Z
 		return err
 	}
 	target := SyncTarget{Ref: change.ZoneRef{ID: row.ID, Name: row.Name, Workspace: r.p.Workspace}, Live: live, File: want}
-	if diff := gitops.Compare(have, want); diff != nil {
+	diff := gitops.Compare(have, want)
+	if err := r.compareBase(ctx, row, have, want, diff); err != nil {
+		return err
+	}
+	if diff != nil {
 		if err := r.count(diff); err != nil {
 			return err
 		}
@@ -154,7 +162,24 @@ func contentOf(live *zone.Zone, have, want *gitops.Zone) (*change.ZoneContent, e
 		sides[i] = z
 	}
 	edits, err := change.Between(sides[0], sides[1])
-	return &change.ZoneContent{Ops: change.OpsFor(edits)}, err
+	ops := change.OpsFor(edits)
+	// The zone can change while the sync waits, so the queue takes the kept parts at the sync's turn.
+	for i, op := range ops {
+		if kept, keeps := KeepingOp(want, op.Item); keeps {
+			ops[i] = kept
+		}
+	}
+	return &change.ZoneContent{Ops: ops}, err
+}
+
+// KeepingOp returns the operation that writes an object of a file, if the sync keeps a part of it.
+func KeepingOp(file *gitops.Zone, item change.Item) (_ change.Op, keeps bool) {
+	k, err := kinds.Lookup(item.Kind)
+	if err != nil { // it is a record set
+		return change.Op{}, false
+	}
+	body, keeps := file.Written(gitops.ObjectKey{Kind: k, Name: item.Name})
+	return change.Op{Action: change.Set, Item: item, Value: change.ObjectValue(k, body), Keep: true}, keeps
 }
 
 // CreateZones saves the new zones of a sync without content, because a change can only edit saved zones.
@@ -166,7 +191,7 @@ func (y *Syncer) CreateZones(ctx context.Context, p model.Principal, s *LiveSync
 	for _, rows := range s.creations {
 		empty = append(empty, model.ZoneChange{Zone: rows.Zone, Create: true, Audit: rows.Audit[:1]})
 	}
-	if err := y.save(ctx, p, empty); err != nil {
+	if err := y.save(ctx, p, empty, nil); err != nil {
 		return nil, err
 	}
 	for _, rows := range empty {

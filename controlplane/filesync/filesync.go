@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/controlplane/build"
 	"github.com/guardyn-edge/guardyn/controlplane/change"
@@ -14,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -36,6 +38,15 @@ type Result struct {
 	Created []model.ZoneRow
 	// Refusal says why the change of a dry run would be refused.
 	Refusal *change.Reason
+}
+
+// addReversals lists the reversals in the impact of a dry run, beside the other harm of its change.
+func (r *Result) addReversals() {
+	reversals := slices.DeleteFunc(slices.Clone(r.Edits.Effects), func(e evidence.ImpactEffect) bool { return !gitops.IsReversal(e) })
+	if r.Impact != nil && len(reversals) > 0 {
+		r.Impact.Effects = append(reversals, r.Impact.Effects...)
+		r.Impact.Harmful = true
+	}
 }
 
 // Sync sends the differences between the live zones and the files as one change. Its permissions and
@@ -65,9 +76,14 @@ func (s *Publisher) Sync(ctx context.Context, p model.Principal, files []*gitops
 		res.Refusal = &change.Reason{Code: change.CodeProblems, Message: invalid.Error(), Problems: invalid.Problems}
 	}
 	err = s.checkWaiting(ctx, p, sync.Targets)
-	if err == nil && mayPublish && len(sync.Zones) > 0 {
+	switch {
+	case err != nil || !mayPublish:
+	case len(sync.Zones) > 0:
 		co.DryRun = o.DryRun
 		res.ChangeResult, res.Created, err = s.send(ctx, p, sync, o, co)
+		res.addReversals()
+	case !o.DryRun:
+		err = s.Syncer.SaveBases(ctx, p, sync)
 	}
 	if !res.Repeats.IsZero() {
 		err = change.Because(change.CodeRolledBack, "the file of %s repeats an edit that was rolled back or undone; revert the commit, "+
@@ -152,8 +168,9 @@ func ReadPublished(ctx context.Context, builder *build.Builder, p model.Principa
 
 func (s *Publisher) send(ctx context.Context, p model.Principal, sync *edit.LiveSync, o gitops.Options, co publish.ChangeOptions) (res publish.ChangeResult, created []model.ZoneRow, err error) {
 	if !o.DryRun {
-		if err := sync.CheckRemovals(o); err != nil {
-			return res, nil, err
+		if why := change.SyncRefusal(sync.Effects, o.Accept); why != nil {
+			why.Effects = append(why.Effects, s.unacceptedHarm(ctx, p, sync, co)...)
+			return res, nil, why
 		}
 		ctx = context.WithoutCancel(ctx) // a client that leaves must not leave empty zones behind
 		created, err = s.Syncer.CreateZones(ctx, p, sync)
@@ -170,6 +187,18 @@ func (s *Publisher) send(ctx context.Context, p model.Principal, sync *edit.Live
 	return res, nil, err
 }
 
+// unacceptedHarm returns what else a refused sync needs consent to. A client that has skipped the dry run
+// then learns of all effects at once.
+func (s *Publisher) unacceptedHarm(ctx context.Context, p model.Principal, sync *edit.LiveSync, co publish.ChangeOptions) []evidence.ImpactEffect {
+	co.DryRun = true
+	res, err := s.Changes.Send(ctx, p, s.changeOf(p, sync, co.Message), co)
+	if err != nil || res.Impact == nil { // the next attempt reports the error
+		return nil
+	}
+	needsNoConsent := func(e evidence.ImpactEffect) bool { return !e.Harmful || evidence.Accepts(co.Accept, &e) }
+	return slices.DeleteFunc(slices.Clone(res.Impact.Effects), needsNoConsent)
+}
+
 func (s *Publisher) changeOf(p model.Principal, sync *edit.LiveSync, message string) *change.Change {
 	c := change.New(s.Clock.DatabaseNow(), p, change.KindOps, message)
 	for _, t := range sync.Targets {
@@ -177,6 +206,12 @@ func (s *Publisher) changeOf(p model.Principal, sync *edit.LiveSync, message str
 			c.AddZone(t.Ref, *t.Content)
 		}
 	}
-	c.Scope = c.ZoneNames()
+	c.Scope, c.Syncs = c.ZoneNames(), true
+	c.Content.Adopted = map[zone.ID][]change.Edit{}
+	for id, objects := range sync.Synced {
+		for item, v := range change.SyncBaseOf(objects) {
+			c.Content.Adopted[id] = append(c.Content.Adopted[id], change.Edit{Item: item, After: v})
+		}
+	}
 	return c
 }

@@ -69,16 +69,31 @@ func spoiledBy(earlier change.ZoneContent, t edit.SyncTarget) (what string, err 
 	for _, e := range edits {
 		records := slices.Concat(e.Before.Records, e.After.Records)
 		isIgnored := slices.ContainsFunc(records, t.File.Ignores) || t.File.IgnoresObject(e.Kind, e.Name)
-		if rewritten[e.Item] || isIgnored {
+		isDeploy := len(records) > 0 && !slices.ContainsFunc(records, func(r zone.Record) bool { return !t.File.FollowsOrigins(r) })
+		if rewritten[e.Item] || isIgnored || isDeploy {
 			continue
 		}
 		current, err := live.Get(e.Item)
 		if err != nil {
 			return "", err
 		}
-		if !e.ServesAs(current, e.After) {
+		if !e.ServesAs(current, e.After) && !matchesFile(t, e) {
 			return e.Item.String(), nil
 		}
 	}
 	return "", nil
+}
+
+// matchesFile reports whether an edit changes only the part of an object that a sync keeps.
+func matchesFile(t edit.SyncTarget, e change.Edit) bool {
+	op, keeps := edit.KeepingOp(t.File, e.Item)
+	if !keeps {
+		return false
+	}
+	_, after, err := change.Sides(t.Ref.Name, []change.Edit{e})
+	if err != nil {
+		return false
+	}
+	writes, err := change.Resolve([]change.Op{op}, change.ItemsOf(after))
+	return err == nil && e.ServesAs(writes[0].After, e.After)
 }

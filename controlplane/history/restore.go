@@ -268,6 +268,7 @@ func (r *Restoration) add(ctx context.Context, p model.Principal, have savedCont
 	a.Detail = model.AuditDetail(map[string]any{"version": version, "edits": len(diff.Edits)})
 	change.Audit = append(change.Audit, a)
 	change.Kept = r.kept
+	change.Indirect = true
 	if r.objects != nil {
 		r.objects[diff] = review.Edits(diff)
 	}

@@ -18,6 +18,11 @@ type ZoneChange struct {
 
 	// Kept lists the items whose edits, and editors, outlast a discard.
 	Kept []string
+	// Indirect marks a sync, or a return to earlier content. Its edits do not enter the zone's sync base.
+	Indirect bool
+	// Synced, if set, makes this the update of a zone's sync base, which needs only Zone.ID and edits
+	// nothing. It holds objects as a sync's file has them. An absent one has no body.
+	Synced []ObjectRow
 }
 
 // ZoneChangedError reports that a zone changed after a sync compared it. It matches ErrConflict.

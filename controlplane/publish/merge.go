@@ -155,14 +155,21 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 		return change.Because(change.CodeConflict, "zone %s was deleted while the change was waiting", ref.Name)
 	case c.Kind == change.KindOps:
 		c.Renewal = c.Renewal && change.IsRenewalOf(z.Live, c)
-		if c.ChecksDrafts {
-			return m.runAlone(ctx, mg, &z.Zone, c, content)
+		if c.Syncs {
+			return m.runSync(ctx, mg, z, c, content)
 		}
-		return m.runProtected(ctx, &z.Zone, c, content)
+		return m.runOps(ctx, mg, &z.Zone, c, content)
 	case !isRevert && !awaited(c) && mg.Unloaded(ref.ID) == nil && z.Discarded(content.Edits):
 		return change.Because(change.CodeConflict, "an edit of zone %s was discarded while the change was waiting; its other edits are still saved", ref.Name)
 	}
 	return z.ApplyEdits(content)
+}
+
+func (m *merger) runOps(ctx context.Context, mg *merged, z *change.Zone, c *change.Change, content *change.ZoneContent) error {
+	if c.ChecksDrafts {
+		return m.runAlone(ctx, mg, z, c, content)
+	}
+	return m.runProtected(ctx, z, c, content)
 }
 
 func (m *merger) savedForm(ctx context.Context, mg *merged, undone uint64) change.SavedForm {

@@ -55,6 +55,7 @@ type Store interface {
 	ProposeRollout(ctx context.Context, n rollout.NewRollout) (barrier.Rollout, error)
 	RolloutRows(ctx context.Context, ids []barrier.RolloutID) ([]model.RolloutRow, error)
 	Observation(ctx context.Context, id string) (rollout.Observation, error)
+	SyncBase(ctx context.Context, id zone.ID) ([]model.ObjectRow, error)
 	ZoneOwners(ctx context.Context, ids []zone.ID) (map[zone.ID]string, error)
 	LastZoneVersion(ctx context.Context, ids []zone.ID, version uint64) (model.ZoneVersion, error)
 	ZoneSource(ctx context.Context, id zone.ID, served string, version uint64) (string, error)

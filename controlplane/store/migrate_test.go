@@ -66,6 +66,9 @@ func TestMigrateWhatIsThere(t *testing.T) {
 			invitations := map[string]string{"SQLite": "invitation", "Postgres": "edge.invitation"}[d.name]
 			_, err = raw.ExecContext(ctx, "CREATE TABLE "+invitations+" (user_id text, workspace_id text)")
 			must(err)
+			syncBase := map[string]string{"SQLite": "sync_base", "Postgres": "edge.sync_base"}[d.name]
+			_, err = raw.ExecContext(ctx, "CREATE TABLE "+syncBase+" (zone_id text, kind text, name text, body text)")
+			must(err)
 			fillWith(t, old, func(z model.ZoneRow, a model.AuditEntry) error {
 				// As builds of that schema did.
 				at, table := "0", "zone"
@@ -96,7 +99,7 @@ func TestMigrateWhatIsThere(t *testing.T) {
 			before := read(old)
 			must(old.Close())
 			alter("ALTER TABLE %[1]s DROP COLUMN %[2]s")
-			_, err = raw.ExecContext(ctx, "DROP TABLE "+invitations)
+			_, err = raw.ExecContext(ctx, "DROP TABLE "+invitations+"; DROP TABLE "+syncBase)
 			must(err)
 			var logged []string
 			rows, err := raw.QueryContext(ctx, map[string]string{

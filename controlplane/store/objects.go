@@ -66,6 +66,9 @@ func (db *DB) PutObject(ctx context.Context, ws string, id zone.ID, o model.Obje
 		if err := q.noteEdits(ctx, id, revision, a, objectKey(o.Kind, o.Name)); err != nil {
 			return err
 		}
+		if err := q.beforeDirectEdit(ctx, id, o); err != nil {
+			return err
+		}
 		return q.upsertObject(ctx, id, o, revision)
 	}, a)
 	if err != nil {
@@ -80,6 +83,9 @@ func (db *DB) DeleteObject(ctx context.Context, ws string, id zone.ID, kind mode
 	err := db.write(ctx, func(q querier) error {
 		edited, err := q.editZone(ctx, ws, id, 0)
 		if err != nil {
+			return err
+		}
+		if err := q.beforeDirectEdit(ctx, id, model.ObjectRow{Kind: kind, Name: name}); err != nil {
 			return err
 		}
 		var revision int64

@@ -167,6 +167,9 @@ func (q querier) takeEffect(ctx context.Context, changes []*change.Change, versi
 		return fmt.Errorf("record the writers of records: %w", err)
 	}
 	for _, c := range changes {
+		if err := q.afterSync(ctx, c.Synced()); err != nil {
+			return err
+		}
 		if err := q.deleteSaved(ctx, c); err != nil {
 			return err
 		}

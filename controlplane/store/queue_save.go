@@ -27,10 +27,12 @@ type setKey struct {
 func (q querier) saveChanges(ctx context.Context, changes []*change.Change) error {
 	var ids []zone.ID
 	var contents []change.ZoneContent
+	var direct []bool
 	for _, c := range changes {
 		for i, content := range c.Content.Zones {
 			if content.Audit != nil {
 				ids, contents = append(ids, c.Zones[i].ID), append(contents, content)
+				direct = append(direct, c.IsDirectEdit())
 			}
 		}
 	}
@@ -54,7 +56,7 @@ func (q querier) saveChanges(ctx context.Context, changes []*change.Change) erro
 		for _, e := range contents[i].Saves {
 			if key := (setKey{id, e.Item}); e.IsRecords() {
 				sets[key] = append(sets[key], e)
-			} else if err := q.saveObject(ctx, id, e, revisions[id]); err != nil {
+			} else if err := q.saveObject(ctx, id, e, revisions[id], direct[i]); err != nil {
 				return err
 			}
 		}
@@ -137,7 +139,7 @@ func (q querier) saveRecordSets(ctx context.Context, edits map[setKey][]change.E
 	return q.eachWith(ctx, nil, `growth (z, n)`, counts, `UPDATE edge.zone SET records = records + CAST(n AS integer) FROM growth WHERE id = z`)
 }
 
-func (q querier) saveObject(ctx context.Context, id zone.ID, e change.Edit, revision int64) error {
+func (q querier) saveObject(ctx context.Context, id zone.ID, e change.Edit, revision int64, direct bool) error {
 	k, err := kinds.Lookup(e.Kind)
 	if err != nil {
 		return err
@@ -152,10 +154,16 @@ func (q querier) saveObject(ctx context.Context, id zone.ID, e change.Edit, revi
 			return err
 		}
 	}
-	switch merged, ok := e.Merge(change.ObjectValue(k, body)); {
-	case !ok:
+	merged, ok := e.Merge(change.ObjectValue(k, body))
+	if !ok {
 		return nil
-	case merged.After.Exists():
+	}
+	if direct {
+		if err := q.beforeDirectEdit(ctx, id, objectRow(e.Item, merged.After)); err != nil {
+			return err
+		}
+	}
+	if merged.After.Exists() {
 		return q.upsertObject(ctx, id, objectRow(e.Item, merged.After), revision)
 	}
 	_, err = q.exec(ctx, `DELETE`+row, string(id), e.Kind, e.Name)

@@ -47,10 +47,16 @@ func (db *DB) ChangeZones(ctx context.Context, ws string, changes []model.ZoneCh
 				return err
 			}
 		}
+		synced := map[zone.ID][]model.ObjectRow{}
 		for _, ch := range changes {
-			if err := q.changeZone(ctx, ws, ch); err != nil {
+			if ch.Synced != nil {
+				synced[ch.Zone.ID] = ch.Synced
+			} else if err := q.changeZone(ctx, ws, ch); err != nil {
 				return fmt.Errorf("change zone %s: %w", ch.Zone.Name, err)
 			}
+		}
+		if err := q.afterSync(ctx, synced); err != nil {
+			return err
 		}
 		if slices.ContainsFunc(changes, func(ch model.ZoneChange) bool { return ch.Create }) {
 			return q.checkZoneCeiling(ctx, ws)
@@ -89,6 +95,13 @@ func (q querier) changeZone(ctx context.Context, ws string, ch model.ZoneChange)
 	}
 	if err := q.changeRecords(ctx, id, ch.Records, revision, keep); err != nil {
 		return err
+	}
+	if !ch.Indirect {
+		for _, o := range slices.Concat(ch.PutObjects, ch.DeleteObjects) {
+			if err := q.beforeDirectEdit(ctx, id, o); err != nil {
+				return err
+			}
+		}
 	}
 	for _, o := range ch.PutObjects {
 		if err := q.claimKey(ctx, ws, o); err != nil {

@@ -10,9 +10,6 @@ import (
 	"github.com/guardyn-edge/guardyn/zone/site"
 )
 
-// A hook that renews a certificate cannot update the repository. The history of its uploads is pruned, so
-// a sync cannot tell a stale file from one that reverts a certificate. The file therefore lists such hosts.
-
 // IgnoreCertificatesKey is the field of a file for Zone.IgnoreCertificates.
 const IgnoreCertificatesKey = "ignore_certificates"
 

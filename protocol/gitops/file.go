@@ -45,8 +45,13 @@ func (s *Zone) Document(modules map[string][]byte) (text []byte, err error) {
 }
 
 // Export is like Document, but writes a site under sites if it has site options and nothing is lost.
+// It omits the maintenance key.
 func (s *Zone) Export(modules map[string][]byte) ([]byte, error) {
-	sites, rest, err := s.splitSites()
+	resumed, err := s.withoutPauses()
+	if err != nil {
+		return nil, err
+	}
+	sites, rest, err := resumed.splitSites()
 	if err != nil {
 		return nil, err
 	}
@@ -68,14 +73,8 @@ func (s *Zone) document(sites map[string]site.Config, modules map[string][]byte)
 		w.token(jsontext.String("ignore"))
 		w.value(patterns)
 	}
-	if len(s.IgnoreCertificates) > 0 {
-		hosts, err := encodeBody(slices.Sorted(maps.Keys(s.IgnoreCertificates)))
-		if err != nil {
-			return nil, err
-		}
-		w.token(jsontext.String(IgnoreCertificatesKey))
-		w.value(hosts)
-	}
+	w.hosts(IgnoreCertificatesKey, s.IgnoreCertificates)
+	w.hosts(IgnoreOriginsKey, s.IgnoreOrigins)
 	if len(sites) > 0 {
 		text, err := encodeBody(sites)
 		if err != nil {
@@ -113,7 +112,7 @@ func (s *Zone) document(sites map[string]site.Config, modules map[string][]byte)
 				}
 			}
 			w.token(jsontext.String(name))
-			w.value(body)
+			w.value(s.withResume(ObjectKey{k, name}, body))
 		}
 		w.token(jsontext.EndObject)
 	}
@@ -154,6 +153,19 @@ func (w *tokenWriter) value(v []byte) {
 	if w.err == nil {
 		w.err = w.e.WriteValue(v)
 	}
+}
+
+// hosts writes a field with a sorted list, unless that is empty.
+func (w *tokenWriter) hosts(field string, hosts map[string]bool) {
+	if len(hosts) == 0 {
+		return
+	}
+	w.token(jsontext.String(field))
+	w.token(jsontext.BeginArray)
+	for _, host := range slices.Sorted(maps.Keys(hosts)) {
+		w.token(jsontext.String(host))
+	}
+	w.token(jsontext.EndArray)
 }
 
 // records writes the records grouped by name, then type. An unproxied record with automatic TTL is

@@ -3,8 +3,8 @@ package gitops
 import (
 	"errors"
 	"fmt"
-	"strings"
 
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
@@ -12,7 +12,7 @@ import (
 // Options.YesDelete. It protects against truncated files.
 const MassRemovalPercent = 30
 
-// Errors of Plan.CheckRemovals.
+// The causes for which a sync is refused without consent to its removals.
 var (
 	ErrPruneRequired = errors.New("the sync would remove records or objects")
 	ErrMassRemoval   = fmt.Errorf("this removes more than %d%% of a zone's records", MassRemovalPercent)
@@ -27,6 +27,8 @@ type Options struct {
 	Expected map[string]string
 	// KeepZones stops Prune from deleting the zones that have no file.
 	KeepZones bool
+	// Accept holds the IDs of the intended effects.
+	Accept []string
 }
 
 // Plan holds the changes of a sync.
@@ -35,6 +37,12 @@ type Plan struct {
 	Ignored []string // zones that have no file and are not pruned
 	// Warnings names the record sets of dynamic updates that the files would overwrite.
 	Warnings []plan.Problem
+	// Effects holds what needs consent whatever the traffic: the removals that the options do not allow,
+	// and the reversals of what was edited since the last sync.
+	Effects []evidence.ImpactEffect
+	// MovesBase means that the files differ from those of the last sync in an object that was edited since.
+	// The sync then has something to record, even without edits.
+	MovesBase bool
 }
 
 // Fingerprints returns the value of Options.Expected that allows only the changes of p.
@@ -60,17 +68,6 @@ func (p *Plan) Blocked(o Options) (needPrune, needYesDelete []string) {
 		}
 	}
 	return needPrune, needYesDelete
-}
-
-// CheckRemovals returns an error if the plan removes more than o allows.
-func (p *Plan) CheckRemovals(o Options) error {
-	switch prune, mass := p.Blocked(o); {
-	case len(prune) > 0:
-		return fmt.Errorf("%w from %s; set prune to allow it", ErrPruneRequired, strings.Join(prune, ", "))
-	case len(mass) > 0:
-		return fmt.Errorf("%w (%s); set yes_delete to allow it", ErrMassRemoval, strings.Join(mass, ", "))
-	}
-	return nil
 }
 
 // ChangedSince returns a zone whose changes are not among those expected. A nil map allows any

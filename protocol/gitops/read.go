@@ -58,15 +58,17 @@ func (r *zoneReader) zone(text jsontext.Value) (*Zone, bool) {
 		r.problem("", "the required field zone is missing")
 	}
 	known := !r.state.Name.IsZero()
-	var sites, settings member
+	var sites, settings, ignoredOrigins member
 	for m := range members {
 		k, isObject := byKey[m.name]
 		switch {
 		case m.name == "zone", m.name == "ignore":
 		case m.name == "sites":
 			sites = m
+		case m.name == IgnoreOriginsKey:
+			ignoredOrigins = m
 		case m.name != "records" && m.name != IgnoreCertificatesKey && !isObject:
-			fields := append(slices.Sorted(maps.Keys(byKey)), "zone", "ignore", IgnoreCertificatesKey, "sites", "records")
+			fields := append(slices.Sorted(maps.Keys(byKey)), "zone", "ignore", IgnoreCertificatesKey, IgnoreOriginsKey, "sites", "records")
 			r.problem(m.at, "%s", strictyaml.UnknownField(m.name, m.name, fields))
 		case !known: // relative names cannot be parsed without the zone name
 		case m.name == IgnoreCertificatesKey:
@@ -84,6 +86,9 @@ func (r *zoneReader) zone(text jsontext.Value) (*Zone, bool) {
 	}
 	if known && sites.value != nil {
 		r.sites(sites, settings)
+	}
+	if known && ignoredOrigins.value != nil {
+		r.ignoreOrigins(ignoredOrigins)
 	}
 	SortRecords(r.state.Records, r.state.Name)
 	return r.state, known
@@ -220,6 +225,9 @@ func (r *zoneReader) object(k *kinds.Kind, name string, m member) {
 			r.problem(at, "%s: %s", k.Title(name), e)
 		}
 		return
+	}
+	if k == kinds.LoadBalancer.Kind {
+		r.noteMaintenance(name, value)
 	}
 	if r.fits(k, name, m.at, body) {
 		r.state.Objects[ObjectKey{k, name}] = body

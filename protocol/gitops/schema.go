@@ -34,6 +34,7 @@ func Schema() ([]byte, error) {
 		"zone":                ofType("string"),
 		"ignore":              g.of(reflect.TypeFor[[]Pattern]()),
 		IgnoreCertificatesKey: listOf(ofType("string")),
+		IgnoreOriginsKey:      listOf(ofType("string")),
 		"sites":               mappingOf(anyOf(origins, inSite.of(reflect.TypeFor[site.Config]()))),
 		"records":             mappingOf(withKeys(mappingOf(listOf(record)), recordTypes())),
 	}
@@ -64,6 +65,7 @@ var sectionDescriptions = map[string]string{
 	"zone":                 "The zone's name, such as example.com.",
 	"ignore":               "Patterns for the records that a sync leaves alone.",
 	IgnoreCertificatesKey:  "The TLS hosts that a sync leaves alone, such as those that a hook renews.",
+	IgnoreOriginsKey:       "The sites whose origins a sync leaves alone, because a pipeline moves them.",
 	"sites":                "Sites by host. Each has its origins, or a mapping of options.",
 	"records":              "DNS records by name, and then by type. @ is the apex.",
 	kinds.Ruleset.Key:      "The rules of each request phase, in the order in which they run.",

@@ -100,6 +100,7 @@ func (r *zoneReader) site(m member) *Zone {
 		}
 		return nil
 	}
+	r.noteMaintenance(host.String(), m.value)
 	key := ObjectKey{kinds.TLSHost.Kind, host.String()}
 	if body, explicit := r.state.Objects[key]; explicit && c.TLS != "" {
 		var h zone.TLSHost
@@ -157,20 +158,20 @@ func (r *zoneReader) compressByDefault(settings member) {
 		}
 	}
 	key := ObjectKey{kinds.Settings.Kind, kinds.SingletonName}
-	body, err := key.Kind.JSON.Normalize(key.Name, withCompression(r.state.Objects[key], true))
+	body, err := key.Kind.JSON.Normalize(key.Name, withField(r.state.Objects[key], compressionKey, true))
 	if err != nil {
 		r.problem(settings.at, "settings: %s", err)
 	}
 	r.state.Objects[key] = body
 }
 
-// withCompression adds the setting to encoded settings that lack it.
-func withCompression(settings []byte, on bool) []byte {
-	body := fmt.Appendf(nil, "{%q:%t", compressionKey, on)
-	if string(settings) != emptyBody {
+// withField adds a field to an encoded object that lacks it.
+func withField(object []byte, name string, on bool) []byte {
+	body := fmt.Appendf(nil, "{%q:%t", name, on)
+	if string(object) != emptyBody {
 		body = append(body, ',')
 	}
-	return append(body, settings[1:]...)
+	return append(body, object[1:]...)
 }
 
 // splitSites returns the descriptions of the sites that have site options and expand to exactly their
@@ -194,7 +195,8 @@ func (s *Zone) splitSites() (sites map[string]site.Config, rest *Zone, err error
 			addresses[r.Name] = append(addresses[r.Name], r)
 		}
 	}
-	sites, rest = map[string]site.Config{}, &Zone{Name: s.Name, Ignore: s.Ignore, IgnoreCertificates: s.IgnoreCertificates, Objects: maps.Clone(s.Objects)}
+	sites, rest = map[string]site.Config{}, new(*s)
+	rest.Objects = maps.Clone(s.Objects)
 	for _, host := range hosts {
 		c, _ := site.Read(config, host)
 		c = site.WithoutDefaults(c)
@@ -205,7 +207,7 @@ func (s *Zone) splitSites() (sites map[string]site.Config, rest *Zone, err error
 	}
 	rest.Records = slices.DeleteFunc(slices.Clone(s.Records), func(r zone.Record) bool { return r.Type.Proxiable() && addresses[r.Name] == nil })
 	if key := (ObjectKey{kinds.Settings.Kind, kinds.SingletonName}); len(sites) > 0 && site.IsFirst(rest.Records) && !config.Settings.Compression {
-		rest.Objects[key] = withCompression(rest.Objects[key], false)
+		rest.Objects[key] = withField(rest.Objects[key], compressionKey, false)
 	}
 	return sites, rest, nil
 }

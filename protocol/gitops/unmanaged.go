@@ -82,7 +82,8 @@ func (r *zoneReader) ignore(m member) {
 	}
 }
 
-// IgnoreLike makes s ignore the same records and certificates as its YAML file. It skips what is invalid.
+// IgnoreLike makes s ignore the same records, certificates and origins as its YAML file. It skips what is
+// invalid.
 func (s *Zone) IgnoreLike(file []byte) {
 	if !bytes.Contains(file, []byte("ignore")) {
 		return
@@ -91,15 +92,18 @@ func (s *Zone) IgnoreLike(file []byte) {
 	if len(y.Problems()) > 0 {
 		return
 	}
-	r := zoneReader{d: new(Reader), state: &Zone{Name: s.Name}}
+	r := zoneReader{d: new(Reader), state: &Zone{Name: s.Name, Objects: s.Objects}}
 	for m := range r.mapping("", y.Text()) {
 		switch m.name {
 		case "ignore":
 			r.ignore(m)
 		case IgnoreCertificatesKey:
 			r.ignoreCertificates(m)
+		case IgnoreOriginsKey:
+			r.ignoreOrigins(m)
 		}
 	}
 	s.SetIgnore(r.state.Ignore)
 	s.IgnoreCertificates = r.state.IgnoreCertificates
+	s.IgnoreOrigins = r.state.IgnoreOrigins
 }

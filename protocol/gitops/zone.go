@@ -32,6 +32,12 @@ type Zone struct {
 	Spared func(zone.Record) bool
 	// IgnoreCertificates holds the TLS hosts that other tools manage. Only a file has it.
 	IgnoreCertificates map[string]bool
+	// IgnoreOrigins holds the sites that a pipeline moves. Only a file has it.
+	IgnoreOrigins map[string]bool
+	// SetsMaintenance holds the sites that have the maintenance key. Only a file has it.
+	SetsMaintenance map[string]bool
+
+	written map[ObjectKey][]byte // see Written
 }
 
 // emptyBody is the JSON of a singleton that has only default values.

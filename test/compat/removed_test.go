@@ -33,7 +33,7 @@ var removedFields = regexp.MustCompile(`/v1/cluster/settings .* on_bake_harm\b|/
 // removedDeclarations has names in declarations.txt.
 var removedDeclarations = []string{
 	"on_bake_harm", "on_bake_harm_invalid", "more", "edit_left_out", "site", "front_pages", "reopens", "causes", "doubts",
-	"history_unsupported", "rollout_unavailable", "store_unsupported", "sync_unsupported",
+	"history_unsupported", "rollout_unavailable", "store_unsupported", "sync_unsupported", "certificate_older",
 }
 
 // removedNames matches names of the Go API.

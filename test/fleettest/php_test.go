@@ -305,7 +305,7 @@ func TestPHPOptions(t *testing.T) {
 		wantText(s.t, exported, "php_root: /srv/w")
 		s.matches(setShop+"--origin 127.0.0.1:8 --path /w --unset php", "!PHP", "!links", "!/w")
 		s.write("/zone.yaml", exported)
-		s.succeeds("sync " + s.root + "/zone.yaml")
+		s.intends("sync " + s.root + "/zone.yaml") // it moves the site back
 		if again := export(); again != exported {
 			s.t.Errorf("the zone file gives\n%s\nwant\n%s", again, exported)
 		}

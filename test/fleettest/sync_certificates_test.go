@@ -21,26 +21,26 @@ func TestSyncKeepsTheCertificatesOfAHook(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startUploadFleet(t)
 		template := testcert.Server("www.example.com")
-		template.NotAfter = time.Now().Add(2 * time.Minute)
+		template.NotBefore, template.NotAfter = time.Now().AddDate(0, 0, -90), time.Now().Add(2*time.Minute)
 		inGit := certificateFiles{Pair: testcert.New(template, nil)}
 		inGit.cert, inGit.key = inGit.Write(t.TempDir(), "www")
 		f.succeeds(inGit.publish() + " --accept-disruption")
 
 		r := repository{fleet: f.fleet, dir: t.TempDir()}
-		export := func() (file, notes string) {
-			_, notes = f.gdn(exitGood, "export", "-o", r.dir)
+		export := func() string {
+			f.gdn(exitGood, "export", "-o", r.dir)
 			text, err := os.ReadFile(filepath.Join(r.dir, "example.com.yaml"))
 			f.Must(text, err)
-			return strings.TrimPrefix(string(text), "zone: example.com\n"), notes
+			return strings.TrimPrefix(string(text), "zone: example.com\n")
 		}
-		file, notes := export()
-		wantText(t, notes, "ignore_certificates")
+		file := export()
 		const ignore = `ignore_certificates: ["www.example.com"]`
 
-		// Without the field, a certificate in git is an edit like any other.
-		f.renew(50)
-		wantText(t, r.sync(exitGood, "--now"), "replaces a newer one", ignore)
-		f.presents(inGit)
+		// Without the field, a sync keeps a renewal too.
+		renewed := f.renew(50)
+		r.write("example.com", strings.Replace(file, "- good", "- stale", 1))
+		wantText(t, r.sync(exitGood, "--now"), "issued after that of the file")
+		f.presents(renewed)
 
 		merge := func(text string, want certificateFiles) {
 			t.Helper()
@@ -54,13 +54,27 @@ func TestSyncKeepsTheCertificatesOfAHook(t *testing.T) {
 		elapse(3 * time.Minute)
 		f.execSQL(`DELETE FROM change`)
 		r.write("example.com", file)
-		wantText(t, r.sync(exitError, "--now"), "expired", ignore)
+		r.sync(exitGood, "--now")
+		f.presents(last)
 		merge("second", last)
 
-		if file, _ = export(); !strings.Contains(file, "ignore_certificates") || strings.Contains(file, "tls_hosts") {
+		if file = export(); !strings.Contains(file, "ignore_certificates") || strings.Contains(file, "tls_hosts") {
 			t.Errorf("the export is:\n%s", file)
 		}
 		wantText(t, r.sync(exitGood, "--prune"), "No edits")
+
+		// A replacement in git goes live, even if it expires sooner.
+		template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().AddDate(0, 0, 20)
+		shorter := certificateFiles{Pair: testcert.New(template, nil)}
+		shorter.cert, shorter.key = shorter.Write(t.TempDir(), "www")
+		f.intends(shorter.save())
+		withIgnore := file
+		r.dir = t.TempDir()
+		file = export()
+		f.intends("discard example.com")
+		f.intends("sync --now -f " + r.dir)
+		f.presents(shorter)
+		r.write("example.com", withIgnore)
 
 		// A renewal that waits in the queue is no conflict.
 		f.succeeds("change freeze")

@@ -20,8 +20,8 @@ type repository struct {
 	dir, origin string
 }
 
-func startRepository(t *testing.T) repository {
-	r := repository{fleet: startFleet(t, 1), dir: t.TempDir()}
+func startRepository(t *testing.T, options ...rig.Option) repository {
+	r := repository{fleet: startFleet(t, 1, options...), dir: t.TempDir()}
 	r.origin = r.Origin("page")
 	r.writeSite("1", r.origin, "")
 	r.sync(exitGood, "--publish", "--prune", "--yes-delete")

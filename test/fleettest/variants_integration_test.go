@@ -50,6 +50,10 @@ func TestIntegrationStatusCountsNodesThatServeTheCallersZones(t *testing.T) {
 	TestStatusCountsNodesThatServeTheCallersZones(t)
 }
 
+func TestIntegrationSyncKeepsAPause(t *testing.T) {
+	TestSyncKeepsAPause(t)
+}
+
 func TestIntegrationTenantSeesAndAcceptsOnlyItsOwnEffects(t *testing.T) {
 	TestTenantSeesAndAcceptsOnlyItsOwnEffects(t)
 }
@@ -104,4 +108,8 @@ func TestIntegrationNowLosesNoConcurrentEdit(t *testing.T) {
 
 func TestIntegrationNowLeavesNoEmptyZone(t *testing.T) {
 	TestNowLeavesNoEmptyZone(t)
+}
+
+func TestIntegrationZoneThatOnlyGitChangesNeedsNoConsent(t *testing.T) {
+	TestZoneThatOnlyGitChangesNeedsNoConsent(t)
 }

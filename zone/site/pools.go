@@ -118,3 +118,6 @@ func usersOf(z *zone.Zone, pool string) (users []string) {
 	}
 	return users
 }
+
+// IsSharedPool reports whether a pool has more than one use in the sites and rules of z.
+func IsSharedPool(z *zone.Zone, pool string) bool { return len(usersOf(z, pool)) > 1 }

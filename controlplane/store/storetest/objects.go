@@ -3,6 +3,7 @@ package storetest
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/controlplane/model"
@@ -25,6 +26,41 @@ var objectClauses = []clause{
 		if !bytes.Equal(got.Body, []byte(large)) {
 			f.Errorf("6 MiB came back as %d bytes", len(got.Body))
 		}
+	}},
+	{name: "the sync base holds what direct edits have replaced, until a sync agrees with them", run: func(f *fixture) {
+		z := f.zone("base.example")
+		pool := func(address string) []byte {
+			return fmt.Appendf(nil, `{"origins":[{"name":"a","address":%q}]}`, address)
+		}
+		has := func(want ...string) {
+			base, err := f.store.SyncBase(f.ctx, z.ID)
+			f.ok(err)
+			var got []string
+			for _, o := range base {
+				got = append(got, o.Name+"="+string(o.Body))
+			}
+			slices.Sort(got)
+			f.same("the base", got, want)
+		}
+		syncs := func(address string) {
+			synced := []model.ObjectRow{{Kind: model.KindPool, Name: "web", Body: pool(address)}}
+			f.ok(f.store.ChangeZones(f.ctx, f.ws, []model.ZoneChange{{Zone: z, Synced: synced}}))
+		}
+		f.put(z, model.KindPool, "web", string(pool("a:80")))
+		has()
+		f.put(z, model.KindPool, "web", string(pool("b:80")))
+		f.put(z, model.KindPool, "web", string(pool("c:80")))
+		has("web=" + string(pool("a:80")))
+		syncs("d:80")
+		has("web=" + string(pool("d:80")))
+		syncs("c:80")
+		syncs("e:80")
+		has()
+
+		f.put(z, model.KindPool, "web", string(pool("f:80")))
+		f.ok(f.store.DeleteObject(f.ctx, f.ws, z.ID, model.KindPool, "web", 0, f.entry("object.delete")))
+		f.put(z, model.KindRuleset, "custom", `[]`)
+		has("custom=")
 	}},
 	{name: "an absent object is ErrNotFound", run: func(f *fixture) {
 		z := f.zone("absent.example")

@@ -87,7 +87,7 @@ func (a *Commands) writeZones(zones []string, dir string, read func(name string)
 		if existing, err := textfile.ReadFile(filepath.Join(dir, zoneFileName(state.Name.String())), publishcmd.MaxZoneYAML); err == nil {
 			state.IgnoreLike(existing)
 		}
-		a.noteExportedUploads(state)
+		a.noteExportedPauses(state)
 		text, modules, err := formatZone(state)
 		if err != nil {
 			return err
@@ -235,12 +235,9 @@ func writeChanged(path string, data []byte) (changed bool, err error) {
 	return true, os.Rename(f.Name(), path)
 }
 
-// noteExportedUploads points out that a sync of z would take back later renewals.
-func (a *Commands) noteExportedUploads(z *gitops.Zone) {
-	for host, h := range z.Uploads() {
-		if !h.Managed && !z.IgnoreCertificates[host] && !a.JSON {
-			a.Notef("note: the file of %s has uploaded certificates; list those that a hook renews under %s\n", z.Name.String(), gitops.IgnoreCertificatesKey)
-			return
-		}
+// noteExportedPauses points out what a zone's file lacks.
+func (a *Commands) noteExportedPauses(z *gitops.Zone) {
+	if paused := z.Paused(); len(paused) > 0 && !a.JSON {
+		a.Notef("note: the file does not say that %s is paused; a sync keeps a pause, unless the site has a maintenance key\n", cmdutil.Join(paused))
 	}
 }

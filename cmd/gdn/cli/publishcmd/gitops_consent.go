@@ -1,94 +1,91 @@
 package publishcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
+	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/protocol/gitops"
 )
 
-// consentToSync completes a request with the consent to its removals and its harm, or returns the refusal.
-//
-// Suppose that a file loses a record, and another zone has no file. Consent to that removal sets Prune and
-// YesDelete, but also KeepZones, so the other zone stays. The dry run's fingerprints rule out any edit
-// that was not shown.
-func (a *Publisher) consentToSync(ctx context.Context, request *client.SyncRequest, diff *client.SyncResult, f syncFlags) (err error) {
-	removals := removalsOf(diff)
-	needed := removals
+// consentToSync returns the consent to the effects of a dry run, or the refusal.
+func (a *Publisher) consentToSync(ctx context.Context, diff *client.SyncResult, f syncFlags) (accepted []string, err error) {
+	needed := diff.Effects
 	if f.publish && diff.Plan != nil && !needsSecondPerson(diff.Plan) {
-		needed = slices.Concat(removals, neededConsent(diff.Plan, false))
+		needed = syncEffects(diff.Effects, diff.Plan)
+	}
+	refusal := filesRefusal(diff, f)
+	if f.dryRun && refusal == nil { // harm alone does not fail a dry run
+		return nil, nil
 	}
 	missing := unaccepted(needed, f.accept)
-	removes := len(unaccepted(removals, f.accept)) > 0
-	if f.dryRun && !removes { // harm alone does not fail a dry run
-		return nil
-	}
-	if stop, ok := errors.AsType[*EffectsError](a.checkRefusal(missing, editChecksInFile)); ok {
-		stop.shown = stop.shown && !removes
-		return stop
-	}
-	var accepted []string
+	err = a.checkRefusal(missing, editChecksInFile)
 	switch {
+	case err != nil:
 	case f.dryRun:
-		err = stoppedBy(removalRefusal(diff), missing)
-	case removes:
-		accepted, err = a.ConsentInstead(ctx, removalRefusal(diff), needed, f.accept)
+		err = stoppedBy(refusal, missing)
+	case refusal != nil:
+		accepted, err = a.ConsentInstead(ctx, refusal, needed, f.accept)
 	default:
 		accepted, err = a.consentTo(ctx, "sync", needed, f.accept)
 	}
-	if err != nil {
-		return err
+	if stop, ok := errors.AsType[*EffectsError](err); ok && refusal != nil {
+		stop.shown = stop.declined
+		// The origin that a deploy has left is usually stopped, and starting it again is no repair.
+		stop.Repair = cmp.Or(gitops.ReversalFix(missing), stop.Repair)
 	}
-	if len(removals) > 0 {
-		request.KeepZones = request.KeepZones || len(diff.Ignored) > 0
-		request.Prune, request.YesDelete = true, true
+	return accepted, err
+}
+
+// syncEffects returns the effects of a sync's files, followed by the others of its plan, which may be nil.
+func syncEffects(ofFiles []client.ImpactEffect, plan *client.Plan) []client.ImpactEffect {
+	if plan == nil {
+		return ofFiles
 	}
-	if f.publish {
-		request.Accept = slices.DeleteFunc(slices.Clone(accepted), func(id string) bool {
-			return slices.ContainsFunc(removals, func(e client.ImpactEffect) bool { return e.ID == id })
-		})
+	isListed := func(e client.ImpactEffect) bool { return slices.Contains(ofFiles, e) }
+	return slices.Concat(ofFiles, slices.DeleteFunc(neededConsent(plan, false), isListed))
+}
+
+// reversalsIn returns the effects with which files reverse what was edited since the last sync.
+func reversalsIn(effects []client.ImpactEffect) []client.ImpactEffect {
+	return slices.DeleteFunc(slices.Clone(effects), func(e client.ImpactEffect) bool { return !gitops.IsReversal(e) })
+}
+
+// filesRefusal words the refusal for the effects of the files that are not accepted, or returns nil. To a
+// dry run, a reversal is drift, so only a removal fails it.
+func filesRefusal(diff *client.SyncResult, f syncFlags) error {
+	missing := unaccepted(diff.Effects, f.accept)
+	reversals := len(reversalsIn(missing))
+	switch removes := reversals < len(missing); {
+	case removes && len(diff.NeedPrune) > 0:
+		return fmt.Errorf("%w from %s; nothing was changed", gitops.ErrPruneRequired, cmdutil.Join(diff.NeedPrune))
+	case removes:
+		return fmt.Errorf("%w; nothing was changed", gitops.ErrMassRemoval)
+	case reversals > 0 && !f.dryRun:
+		detail := fmt.Sprintf("The files would reverse %s made since the last sync; nothing was changed.", cmdutil.Count(reversals, "edit"))
+		return &client.Error{Status: http.StatusConflict, Code: change.CodeConsent, Detail: detail}
 	}
 	return nil
 }
 
-// removalsOf returns an effect for each zone whose removals --prune and --yes-delete do not cover.
-func removalsOf(diff *client.SyncResult) (effects []client.ImpactEffect) {
-	blocked := map[string]bool{}
-	for _, name := range slices.Concat(diff.NeedPrune, diff.NeedYesDelete) {
-		blocked[name] = true
+// printReversals completes the output of a dry run. The impact of a plan has listed its own reversals.
+func (a *Publisher) printReversals(diff *client.SyncResult) {
+	reversals := reversalsIn(diff.Effects)
+	if len(reversals) == 0 || a.JSON {
+		return
 	}
-	for _, z := range diff.Zones {
-		if !blocked[z.Zone] {
-			continue
-		}
-		if z.Sign == gitops.Remove { // it lists no edits
-			effects = append(effects, RemovalEffect(z.Zone, "the zone, with "+cmdutil.Count(z.Records, "record"), "deleted", diff.Fingerprints[z.Zone]))
-			continue
-		}
-		var lines []string
-		for _, e := range z.Edits {
-			if e.Sign == gitops.Remove {
-				lines = append(lines, e.Object, e.Text)
-			}
-		}
-		what := "the lines marked -"
-		if z.Removed > 0 {
-			what += fmt.Sprintf(" (%d of %s)", z.Removed, cmdutil.Count(z.Records, "record"))
-		}
-		effects = append(effects, RemovalEffect(z.Zone, what, "removed", lines...))
+	unlisted := reversals
+	if diff.Plan != nil {
+		unlisted = slices.DeleteFunc(slices.Clone(reversals), func(e client.ImpactEffect) bool { return slices.Contains(harmOf(diff.Plan), e) })
 	}
-	return effects
-}
-
-func removalRefusal(diff *client.SyncResult) error {
-	if len(diff.NeedPrune) > 0 {
-		return fmt.Errorf("%w from %s; nothing was changed", gitops.ErrPruneRequired, cmdutil.Join(diff.NeedPrune))
-	}
-	return fmt.Errorf("%w; nothing was changed", gitops.ErrMassRemoval)
+	a.Write(a.PaintPlan(effectLines(unlisted)))
+	a.Notef("note: to keep what was edited since the last sync, %s\n", gitops.ReversalFix(reversals))
 }
 
 // editChecksInFile is the repair of a sync for checkRefusal.

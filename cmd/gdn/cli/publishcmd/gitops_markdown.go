@@ -37,13 +37,14 @@ func syncHeadline(result *syncResult, err error) string {
 		return "no edits"
 	}
 	edits := "edits in " + cmdutil.Count(len(result.Zones), "zone")
-	if result.Plan == nil {
+	needed := syncEffects(reversalsIn(result.Effects), result.Plan)
+	if result.Plan == nil && len(needed) == 0 {
 		return edits + ", not checked against traffic"
 	}
 	if unusableDirectory(result.Plan) != nil {
 		return edits + ", which cannot be published"
 	}
-	if needed := neededConsent(result.Plan, false); len(needed) > 0 {
+	if len(needed) > 0 {
 		return edits + ", with " + cmdutil.Count(len(needed), "effect") + " to accept"
 	}
 	return edits

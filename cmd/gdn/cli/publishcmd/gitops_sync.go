@@ -47,6 +47,10 @@ The command prints the changes, then saves them. Nothing is saved if any file is
 an object, or a record that has no replacement, needs consent. A terminal asks once, also about any
 harm to traffic. A script gets the command with the --accept flags for exactly that.
 
+A sync keeps a renewed certificate, the pause of a site without a maintenance key, and the origins of
+the sites under ignore_origins. It needs consent to reverse any other pause, move, block, rate limit,
+sign-in or removal of a user that was made outside the files since the last sync.
+
 A pipeline can allow all removals with --prune, which also deletes every zone without a file. Removing
 more than 30% of a zone's records then still needs consent, or --yes-delete.
 
@@ -97,7 +101,7 @@ gdn change wait.`,
 	flags.BoolVar(&f.offline, "offline", false, "only check the syntax and fields of the files, without a control plane")
 	flags.BoolVar(&f.schema, "schema", false, "only print the JSON Schema of a zone file, for editors")
 	flags.BoolVar(&f.markdown, "markdown", false, "print the dry run as a comment for a pull request")
-	flags.BoolVar(&f.publish, "publish", false, "like --now, but only warn if a site goes live without a saved protection")
+	flags.BoolVar(&f.publish, "publish", false, "like --now, but it can publish a part of a new zone")
 	flags.BoolVar(&a.Now, "now", false, "publish the changes on the safe path, and save them only if that succeeds")
 	flags.StringVarP(&f.message, "message", "m", "", messageHelp)
 	flags.StringVar(&f.override, "override", "", OverrideFreezeHelp)
@@ -146,7 +150,8 @@ type syncResult struct {
 	Plan   *client.Plan       `json:"plan,omitempty"`
 	Change *client.Change     `json:"change,omitempty"`
 
-	Warnings []client.Problem `json:"warnings,omitempty"`
+	Effects  []client.ImpactEffect `json:"effects,omitempty"`
+	Warnings []client.Problem      `json:"warnings,omitempty"`
 }
 
 // syncRequest reads the files.
@@ -157,10 +162,8 @@ func (a *Publisher) syncRequest(f syncFlags) (request client.SyncRequest, _ erro
 	}
 	request = client.SyncRequest{
 		Prune: f.prune, YesDelete: f.yesDelete, KeepZones: isFile(f.dir), Publish: f.publish, Message: f.message, Override: f.override,
-		Alone: a.Now,
-	}
-	if a.Now { // the comparison stops at a saved protection unless that is accepted
-		request.Accept = f.accept
+		Alone:  a.Now,
+		Accept: f.accept, // the comparison stops at a saved protection unless that is accepted
 	}
 	for _, z := range wanted {
 		document, err := z.Document(nil)
@@ -195,10 +198,14 @@ func (a *Publisher) sync(ctx context.Context, f syncFlags) (*syncResult, error) 
 	}
 	err = a.reviewSync(ctx, c, request, diff, f)
 	if err == nil {
-		err = a.consentToSync(ctx, &request, diff, f)
+		request.Accept, err = a.consentToSync(ctx, diff, f)
 	}
-	result := &syncResult{Zones: diff.Zones, States: diff.States, Plan: diff.Plan, Warnings: diff.Warnings}
+	result := &syncResult{Zones: diff.Zones, States: diff.States, Plan: diff.Plan, Effects: diff.Effects, Warnings: diff.Warnings}
 	request.Expected = diff.Fingerprints
+	if err == nil && len(diff.Zones) == 0 && diff.Adopts && !f.dryRun {
+		_, err = c.Sync(ctx, request)
+		err = explainSync(err)
+	}
 	switch {
 	case err != nil:
 		return result, a.withSyncResult(result, err)
@@ -228,8 +235,8 @@ func (a *Publisher) sync(ctx context.Context, f syncFlags) (*syncResult, error) 
 // a real sync, because pre-merge checks rely on its exit code.
 func (a *Publisher) reviewSync(ctx context.Context, c *client.Client, request client.SyncRequest, diff *client.SyncResult, f syncFlags) error {
 	mustBeValid := f.dryRun || f.publish
-	removes := len(unaccepted(removalsOf(diff), f.accept)) > 0
-	mayGoOn := !removes && diff.Refusal == nil
+	needsOwnConsent := filesRefusal(diff, f) != nil
+	mayGoOn := !needsOwnConsent && diff.Refusal == nil
 	// The edits of a brief output follow with the result.
 	brief := f.publish && !f.dryRun && mayGoOn && diff.Plan != nil && a.goesAheadBriefly(diff.Plan, f.accept)
 	a.reviewed, a.editsShown = withObjects(diff), !brief
@@ -276,7 +283,7 @@ func (a *Publisher) reviewSync(ctx context.Context, c *client.Client, request cl
 		a.printImpact(diff, false)
 		return err
 	}
-	if removes { // its refusal lists the harm too
+	if needsOwnConsent { // its refusal lists the harm too
 		if diff.Plan != nil && !a.JSON {
 			a.warnOfSync(diff, f.dryRun)
 		}
@@ -288,6 +295,9 @@ func (a *Publisher) reviewSync(ctx context.Context, c *client.Client, request cl
 		return nil
 	}
 	a.printImpact(diff, f.dryRun)
+	if f.dryRun {
+		a.printReversals(diff)
+	}
 	return nil
 }
 

@@ -1,0 +1,84 @@
+package change
+
+import (
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
+)
+
+// A SyncBase describes what a zone's last sync left. It holds only the objects that have had a direct
+// edit since, which is any edit but a sync, undo, rollback, discard or recovery. For all other objects,
+// the base is the zone's present content. A zone that only syncs edit thus has an empty SyncBase, whatever
+// is undone or restored.
+//
+// Suppose that a sync gives a pool the origin A. A deploy to B stores the pool with A, and a second deploy
+// leaves that entry alone. Each later sync sets the entry to its file's pool, and deletes it once the zone
+// has that pool too.
+type SyncBase map[Item]Value
+
+// HasSyncBase reports whether a SyncBase holds objects of a kind.
+func HasSyncBase(kind string) bool {
+	return kind == kinds.Pool.ID || kind == kinds.LoadBalancer.ID || kind == kinds.Ruleset.ID
+}
+
+// StartsEmpty reports whether the direct edit that creates an object of a kind gives it an empty base.
+// The first rule of a phase is added to a ruleset, but a new site has not been moved.
+func StartsEmpty(kind string) bool { return kind == kinds.Ruleset.ID }
+
+// SyncBaseOf converts stored entries. An absent object has no body.
+func SyncBaseOf(rows []model.ObjectRow) SyncBase {
+	base := SyncBase{}
+	for _, row := range rows {
+		base[Item{Kind: string(row.Kind), Name: row.Name}] = Value{Body: string(row.Body)}
+	}
+	return base
+}
+
+// IsDirectEdit reports whether the saves of the change are direct edits; see SyncBase.
+func (r *Request) IsDirectEdit() bool { return r.Kind == KindOps && !r.Syncs }
+
+// Synced returns the objects as the files of c have them, for the entries of each zone's SyncBase. It is
+// empty unless c is a sync. The content must be loaded.
+func (c *Change) Synced() map[zone.ID][]model.ObjectRow {
+	if !c.Syncs {
+		return nil
+	}
+	synced := map[zone.ID][]model.ObjectRow{}
+	add := func(id zone.ID, i Item, v Value) {
+		synced[id] = append(synced[id], model.ObjectRow{Kind: model.ObjectKind(i.Kind), Name: i.Name, Body: v.JSON()})
+	}
+	for id, edits := range c.Content.Adopted {
+		for _, e := range edits {
+			add(id, e.Item, e.After)
+		}
+	}
+	for i, content := range c.Content.Zones {
+		for _, op := range content.Ops {
+			if HasSyncBase(op.Item.Kind) {
+				add(c.Zones[i].ID, op.Item, op.Value)
+			}
+		}
+	}
+	return synced
+}
+
+// Follow updates the base of a zone for a change that has been merged, but is not published yet.
+func (b SyncBase) Follow(c *Change, id zone.ID) {
+	for item, v := range SyncBaseOf(c.Synced()[id]) {
+		if _, stored := b[item]; stored {
+			b[item] = v
+		}
+	}
+	if !c.IsDirectEdit() {
+		return
+	}
+	at := slices.IndexFunc(c.Zones, func(z ZoneRef) bool { return z.ID == id })
+	for _, e := range c.Content.Zones[at].Edits {
+		_, stored := b[e.Item]
+		if !stored && HasSyncBase(e.Kind) && (e.Before.Exists() || StartsEmpty(e.Kind)) {
+			b[e.Item] = e.Before
+		}
+	}
+}

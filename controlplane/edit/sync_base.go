@@ -1,0 +1,83 @@
+package edit
+
+import (
+	"context"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/protocol/gitops"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
+)
+
+const codeMaintenanceKept = "maintenance_kept"
+
+// pauseWarnings names the sites that stay paused, although their file does not say so.
+func pauseWarnings(want *gitops.Zone) (warnings []plan.Problem) {
+	for _, host := range want.Paused() {
+		if want.SetsMaintenance[host] {
+			continue
+		}
+		const cause = "the site stays paused, because its file has no maintenance key"
+		warnings = append(warnings, plan.Problem{
+			Zone: want.Name, Object: "site " + host, Code: codeMaintenanceKept, Cause: cause,
+			Message: cause + "; resume it with gdn site set " + host + " --maintenance=false --now",
+		})
+	}
+	return warnings
+}
+
+// compareBase adds to the plan the direct edits that a file reverses. It also notes what the file makes of
+// the zone's change.SyncBase. have is nil for a new zone, want for a removed one, and diff if they are equal.
+func (r *syncRun) compareBase(ctx context.Context, row model.ZoneRow, have, want *gitops.Zone, diff *gitops.Diff) error {
+	if have == nil || want == nil {
+		return nil
+	}
+	stored, err := r.store.SyncBase(ctx, row.ID)
+	if err != nil || len(stored) == 0 {
+		return err
+	}
+	base := change.SyncBaseOf(stored)
+	for item, last := range base {
+		k, err := kinds.Lookup(item.Kind)
+		if err != nil {
+			return err
+		}
+		key := gitops.ObjectKey{Kind: k, Name: item.Name}
+		written, _ := want.Written(key)
+		inFile, current := change.ObjectValue(k, written), change.ObjectValue(k, have.Objects[key])
+		// Otherwise the sync keeps a part of the object, as the last one did, and the entry stays as it is.
+		if !item.ServesAs(last, inFile) || item.ServesAs(current, inFile) || isEdited(diff, key) {
+			r.synced[row.ID] = append(r.synced[row.ID], model.ObjectRow{Kind: model.ObjectKind(k.ID), Name: key.Name, Body: written})
+			r.plan.MovesBase = true
+		}
+	}
+	if diff == nil {
+		return nil
+	}
+	current, err := have.Config()
+	if err != nil {
+		return err
+	}
+	next, err := want.Config()
+	if err != nil {
+		return err
+	}
+	effects, err := base.Reversals(current, next)
+	r.plan.Effects = append(r.plan.Effects, effects...)
+	return err
+}
+
+func isEdited(diff *gitops.Diff, key gitops.ObjectKey) bool {
+	hasKey := func(put gitops.Put) bool { return put.ObjectKey == key }
+	return diff != nil && (slices.ContainsFunc(diff.Puts, hasKey) || slices.ContainsFunc(diff.Deletes, hasKey))
+}
+
+// SaveBases records a sync that has no edits. The direct edits that its files contain then count as synced.
+func (y *Syncer) SaveBases(ctx context.Context, p model.Principal, s *LiveSync) error {
+	if len(s.Synced) == 0 {
+		return nil
+	}
+	return y.save(ctx, p, nil, s.Synced)
+}

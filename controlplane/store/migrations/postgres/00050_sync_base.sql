@@ -1,0 +1,11 @@
+-- +goose Up
+
+-- What a zone's last sync left of the objects that something else has edited since. The body is empty if
+-- it left none. The base of any other object is its present content, so the table starts empty.
+CREATE TABLE edge.sync_base (
+    zone_id edge.bytewise NOT NULL REFERENCES edge.zone (id) ON DELETE CASCADE,
+    kind    edge.bytewise NOT NULL,
+    name    edge.bytewise NOT NULL,
+    body    text          NOT NULL,
+    PRIMARY KEY (zone_id, kind, name)
+);
