@@ -4,7 +4,9 @@ package compat
 
 import (
 	"crypto/x509"
+	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -22,24 +24,27 @@ func TestIntegrationReleasedControlPlanePublishesOnlyWaysBack(t *testing.T) {
 	expectNote := func(want string) {
 		t.Helper()
 		for _, n := range nodes {
-			n.expectDNS(t, "note.example.com", dns.TypeTXT, want)
+			n.expectDNS(t, "example.com", dns.TypeTXT, want)
 		}
 	}
+	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "app") }))
+	defer origin.Close()
+	released.run("site add app.example.com --no-tls --now --origin " + origin.URL)
 	writeCertificate(t, g.dir)
 	const upload = "tls add example.com www --cert cert.pem --key key.pem"
 	for _, command := range []string{
-		"status", "plan", "history", "audit", "node list", "keys check", "rollout status", "rollout history",
+		"status", "plan", "history", "audit", "node list", "keys check", "rollout history",
 		"pool status example.com", "purge example.com --all --wait", "purge list example.com", "export -o zones",
 	} {
 		g.run(command)
 	}
 
-	g.run("record add example.com note TXT saved")
+	g.run("record add example.com @ TXT saved")
 	saved := g.run("zone export example.com")
 	for _, command := range []string{
 		applyDirect, applyTrial, "sync -f zones", "sync -f zones --now", "discard example.com", "zone rm example.com",
 		"zone import example.com zone --replace", "record add example.com other TXT a --now", "record add example.com other TXT a --publish",
-		"site set www.example.com --maintenance --response-header X-A:b --now", upload + " --now",
+		"site set app.example.com --maintenance --response-header X-A:b --now", upload + " --now",
 	} {
 		if out, err := g.try(command); err == nil || !strings.Contains(out+err.Error(), upgradeFirst) {
 			t.Errorf("gdn %s: got %v\n%s", command, err, out)
@@ -59,22 +64,22 @@ func TestIntegrationReleasedControlPlanePublishesOnlyWaysBack(t *testing.T) {
 		Change struct {
 			ID string `json:"id"`
 		} `json:"change"`
-	}](t, released.run("record add example.com note TXT live --now --json"))
+	}](t, released.run("record add example.com @ TXT live --now --json"))
 	expectNote(`"live"`)
 	g.run("undo " + published.Change.ID)
 	expectNote("")
 
-	released.run("record add example.com note TXT again --now")
+	released.run("record add example.com @ TXT again --now")
 	g.run("rollback")
 	expectNote("")
 	released.run("discard example.com")
 
-	g.run("site set www.example.com --maintenance --maintenance-exempt 192.0.2.7 --now")
-	if _, err := request(http.MethodGet, "http://"+nodes[0].http, "", http.Header{"Host": {"www.example.com"}}); err == nil || !strings.Contains(err.Error(), "503") {
+	g.run("site set app.example.com --maintenance --maintenance-exempt 192.0.2.7 --now")
+	if _, err := request(http.MethodGet, "http://"+nodes[0].http, "", http.Header{"Host": {"app.example.com"}}); err == nil || !strings.Contains(err.Error(), "503") {
 		t.Errorf("a paused site: got %v", err)
 	}
-	g.run("site set www.example.com --maintenance=false --now")
-	nodes[0].expectPage(t, "www.example.com", "0")
+	g.run("site set app.example.com --maintenance=false --now")
+	nodes[0].expectPage(t, "app.example.com", "app")
 }
 
 func TestIntegrationReleasedControlPlaneRenewsCertificates(t *testing.T) {
