@@ -30,6 +30,7 @@ func TestIntegrationReleasedControlPlanePublishesOnlyWaysBack(t *testing.T) {
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "app") }))
 	defer origin.Close()
 	released.run("site add app.example.com --no-tls --now --origin " + origin.URL)
+	released.run("record add example.com @ TXT first --now")
 	writeCertificate(t, g.dir)
 	const upload = "tls add example.com www --cert cert.pem --key key.pem"
 	for _, command := range []string{
@@ -39,7 +40,7 @@ func TestIntegrationReleasedControlPlanePublishesOnlyWaysBack(t *testing.T) {
 		g.run(command)
 	}
 
-	g.run("record add example.com @ TXT saved")
+	g.run("record set example.com @ TXT saved")
 	saved := g.run("zone export example.com")
 	for _, command := range []string{
 		applyDirect, applyTrial, "sync -f zones", "sync -f zones --now", "discard example.com", "zone rm example.com",
@@ -53,25 +54,25 @@ func TestIntegrationReleasedControlPlanePublishesOnlyWaysBack(t *testing.T) {
 	if now := g.run("zone export example.com"); now != saved {
 		t.Errorf("the refused commands changed the zone to:\n%s", now)
 	}
-	expectNote("")
+	expectNote(`"first"`)
 
 	released.run(applyDirect)
 	g.run("rollback --emergency")
-	expectNote("")
+	expectNote(`"first"`)
 	released.run("discard example.com")
 
 	published := decode[struct {
 		Change struct {
 			ID string `json:"id"`
 		} `json:"change"`
-	}](t, released.run("record add example.com @ TXT live --now --json"))
+	}](t, released.run("record set example.com @ TXT live --now --json"))
 	expectNote(`"live"`)
 	g.run("undo " + published.Change.ID)
-	expectNote("")
+	expectNote(`"first"`)
 
-	released.run("record add example.com @ TXT again --now")
+	released.run("record set example.com @ TXT again --now")
 	g.run("rollback")
-	expectNote("")
+	expectNote(`"first"`)
 	released.run("discard example.com")
 
 	g.run("site set app.example.com --maintenance --maintenance-exempt 192.0.2.7 --now")
