@@ -88,6 +88,10 @@ func (b *builtZone) check(f func(*zone.Zone) []Problem) {
 	}
 	for _, p := range f(b.content()) {
 		b.problem(p.Object, p.Code, "%s", p.Message)
+		if p.Command != "" { // clients then show the cause and the command apart
+			added := &b.problems[len(b.problems)-1]
+			added.Cause, added.Advice, added.Command = p.Cause, p.Advice, p.Command
+		}
 	}
 }
 

@@ -142,6 +142,7 @@ type ChangeReason struct {
 	Message string    `json:"message" doc:"The cause and, if known, the fix."`
 	Cause   string    `json:"cause,omitempty" doc:"The message without its fix, if the two are known apart."`
 	Errors  []Problem `json:"errors,omitempty" doc:"The invalid or disruptive parts of the change."`
+	Ways    []Way     `json:"ways,omitempty" doc:"The fixes that follow the cause, with their commands."`
 	// Effects is set if replay or a trial stopped the change.
 	Effects []ImpactEffect `json:"effects,omitempty" doc:"The harmful effects that stopped the change. To accept one, send the change again with its accept value."`
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/protocol/httpapi"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
 )
 
 // Problem is one entry in [Error.Errors].
@@ -26,7 +27,11 @@ type Problem struct {
 	Cause  string  `json:"cause,omitempty" doc:"The message without its fix, if the two are known apart."`
 	Host   string  `json:"host,omitempty" doc:"The host that a zone's warning concerns, if any."`
 	Remedy *Remedy `json:"remedy,omitzero" doc:"The fix that suits the caller. It is set only in a zone's state, and for the problems of nodes."`
+	Ways   []Way   `json:"ways,omitempty" doc:"The fixes that follow the cause, with their commands."`
 }
+
+// Way is one way on from a refusal or a problem.
+type Way = remedy.Way
 
 // Error is the problem document (RFC 9457) sent with every error response. If an error response has
 // another format, [Client] returns an Error with code unexpected_answer.
@@ -38,6 +43,7 @@ type Error struct {
 	Cause  string    `json:"cause,omitempty" doc:"The detail without its fix, if the two are known apart."`
 	Code   string    `json:"code"`
 	Errors []Problem `json:"errors,omitempty"`
+	Ways   []Way     `json:"ways,omitempty" doc:"The fixes that follow the cause, with their commands."`
 	// Plan is set when an apply is rejected because of its plan (409).
 	Plan *Plan `json:"plan,omitempty"`
 	// Effects is set when a change is refused because replay predicts harm (409).

@@ -120,9 +120,7 @@ func (c *call) failure(err error) *client.Error {
 		}
 	case errors.As(err, &build):
 		set(http.StatusUnprocessableEntity, "problems", "")
-		for _, p := range build {
-			e.Errors = append(e.Errors, client.Problem{Zone: p.Zone.String(), Object: p.Object, Code: p.Code, Message: p.Message, Cause: p.Cause})
-		}
+		e.Errors = problemsOf(model.ProblemsOf(build))
 	case errors.As(err, &lines):
 		set(http.StatusUnprocessableEntity, "problems", "")
 		for _, l := range lines {
@@ -136,6 +134,7 @@ func (c *call) failure(err error) *client.Error {
 	case errors.As(err, &reason):
 		set(reasonStatus(reason), reason.Code, upper(reason.Message))
 		e.Cause = httpapi.Inert(reason.Cause)
+		e.Ways = reason.Ways
 		if e.Errors, e.Effects = problemsOf(reason.Problems), reason.Effects; reason.Code == change.CodeProblems {
 			e.Detail = ""
 		}

@@ -253,7 +253,7 @@ func reasonOf(r *change.Reason) *client.ChangeReason {
 	if r == nil {
 		return nil
 	}
-	return &client.ChangeReason{Code: r.Code, Message: r.Message, Cause: r.Cause, Errors: problemsOf(r.Problems), Effects: r.Effects}
+	return &client.ChangeReason{Code: r.Code, Message: r.Message, Cause: r.Cause, Ways: r.Ways, Errors: problemsOf(r.Problems), Effects: r.Effects}
 }
 
 // operationOf returns an operation in normal form, without its precondition and secrets.

@@ -186,7 +186,7 @@ func (s *Requests) rejectEdits(ctx context.Context, p model.Principal, r Request
 	for _, c := range open {
 		failsAtItsTurn := c.State == change.Queued && len(writtenBy(c, d, dropped)) > 0
 		if c.Kind == change.KindApply && len(writtenBy(c, d, edits)) > 0 && !failsAtItsTurn {
-			return r, change.WithFix(tooLate, "%s", remedy.CancelChange.Run(remedy.Line("undo", c.ID)))
+			return r, change.WithWays(tooLate, remedy.CancelChange.By(remedy.Line("undo", c.ID)))
 		}
 	}
 	if d.ChangedIn(seen.trial, edits) { // a rollout of the whole platform has no change

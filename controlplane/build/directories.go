@@ -33,9 +33,10 @@ func (r *Saved) checkDirectories(z *zone.Zone) (problems []snapshot.Problem) {
 			why = ", and a platform with several workspaces needs a grant for each " + p.Noun()
 		}
 		cause := fmt.Sprintf("%s is not granted to the workspace%s", p, why)
-		grant := remedy.GrantPath.Run(remedy.Line("origin-grant", "add", p.Name, workspace))
-		refusal := pathProblem(z, p, cause+"; use another, or ask an operator; "+grant)
-		refusal.Cause = cause
+		grant := remedy.GrantPath.By(remedy.Line("origin-grant", "add", p.Name, workspace))
+		grant.Text = "use another, or ask an operator; " + grant.Text
+		refusal := pathProblem(z, p, cause+"; "+grant.String())
+		refusal.Cause, refusal.Advice, refusal.Command = cause, grant.Text, grant.Commands[0]
 		problems = append(problems, refusal)
 	}
 	return problems

@@ -240,20 +240,21 @@ func WhyNotReviewer(author change.Author, name zone.Name, d model.Draft) *change
 				"count as %s, who holds one or issued it as a token or recovery link", name, editor.User, shared)
 		}
 		why := change.Because(change.CodeReview, "%s", cause)
-		if fix := thirdPersonFix(name, d, publisher.User); fix != "" {
-			return change.WithFix(why, "%s", fix)
+		if ways := thirdPersonWays(name, d, publisher.User); ways != nil {
+			return change.WithWays(why, ways...)
 		}
 		if author.Operator { // their token may belong to another workspace, and their apply may cover all zones
 			return change.WithFix(why, "have another person publish %s (gdn review require warns if nobody can), and select other zones with --zone", name)
 		}
-		return change.WithFix(why, "if gdn status lists your request, a colleague must approve it; %s", remedy.RequestReview.Run(remedy.ReviewCommand(name.String())))
+		return change.WithWays(why, remedy.Way{Text: "if gdn status lists your request, a colleague must approve it"},
+			remedy.RequestReview.By(remedy.ReviewCommand(name.String())))
 	}
 	return nil
 }
 
-// thirdPersonFix returns the advice for a user who shares an item of a draft with other editors, or "".
+// thirdPersonWays returns the advice for a user who shares an item of a draft with other editors, or nil.
 // Review does not divide an item, so asking one of them would not help.
-func thirdPersonFix(name zone.Name, d model.Draft, user string) string {
+func thirdPersonWays(name zone.Name, d model.Draft, user string) []remedy.Way {
 	var items, users []string
 	for _, item := range slices.Sorted(maps.Keys(d.Shared)) {
 		if slices.Contains(d.Shared[item], user) {
@@ -262,14 +263,15 @@ func thirdPersonFix(name zone.Name, d model.Draft, user string) string {
 		}
 	}
 	if items == nil {
-		return ""
+		return nil
 	}
 	slices.Sort(users)
 	fix := fmt.Sprintf("%s has edits by %s, so only a third person can publish it", plural.FirstNames(items, change.ShownNames), plural.FirstNames(slices.Compact(users), change.ShownNames))
+	ways := []remedy.Way{{Text: fix}}
 	if parts := d.SafeDiscard(items); parts != nil {
-		fix += "; " + remedy.SeparateEdits.Run(remedy.DiscardCommand(name.String(), parts...))
+		ways = append(ways, remedy.SeparateEdits.By(remedy.DiscardCommand(name.String(), parts...)))
 	}
-	return fix
+	return ways
 }
 
 // ReviewWarnings returns a warning for each zone of pre that p may not publish for lack of a second person.

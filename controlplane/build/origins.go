@@ -70,9 +70,9 @@ func (pre *Preview) markSharedOrigins() {
 			text += fmt.Sprintf(" and %d more", len(origins)-1)
 		}
 		z.Lines = append(z.Lines, snapshot.Line{Kind: "origin", Text: text})
-		pre.OperatorOnly[z.ID] = model.WithFix(model.Problem{
+		pre.OperatorOnly[z.ID] = model.WithWays(model.Problem{
 			Zone: z.Name.String(), Object: origins[0].Object, Code: codeOriginShared, Message: text + ", so only an operator can publish the zone",
-		}, "use another address, or ask an operator; "+remedy.ApplyShared.Run(remedy.ApplyCommand(z.Name.String())))
+		}, remedy.Way{Text: "use another address, or ask an operator"}, remedy.ApplyShared.ByApplying(z.Name.String()))
 	}
 }
 

@@ -26,17 +26,18 @@ type Undone struct {
 	Attempts []string // their IDs
 	// Rest holds what remains rolled back of those attempts if the pending edits are published.
 	Rest       []model.ZoneAttempt
-	How        string // rolled_back or reverted, if one was served and then undone
-	version    uint64 // the version that was undone
-	reason     string // why it was undone, if known
-	missing    string // the saved protections that a reverted trial has left unpublished
-	Rejection  string // why nodes or automatic publishing refused the zone, if they did
-	Code       string // the problem code of the rejection
-	withheld   bool   // automatic publishing has refused it
-	OnTrial    bool   // an open rollout contains some of the edits
-	Vetoed     bool   // they were rolled back, or an operator reverted their trial
-	ByOperator bool   // the veto is an operator's, and not only a bake's
-	Cancelled  bool   // an operator aborted the rollout, or their author undid it
+	How        string   // rolled_back or reverted, if one was served and then undone
+	version    uint64   // the version that was undone
+	reason     string   // why it was undone, if known
+	accept     []string // the values that accept what a bake has found
+	missing    string   // the saved protections that a reverted trial has left unpublished
+	Rejection  string   // why nodes or automatic publishing refused the zone, if they did
+	Code       string   // the problem code of the rejection
+	withheld   bool     // automatic publishing has refused it
+	OnTrial    bool     // an open rollout contains some of the edits
+	Vetoed     bool     // they were rolled back, or an operator reverted their trial
+	ByOperator bool     // the veto is an operator's, and not only a bake's
+	Cancelled  bool     // an operator aborted the rollout, or their author undid it
 
 	stopped [][]byte // the fingerprints of the attempts that were undone or refused
 }
@@ -78,14 +79,19 @@ func (u Undone) Problem(name zone.Name, reader remedy.Rights) model.Problem {
 	if u.missing != "" {
 		text += ", so the live version has the zone without " + u.missing
 	}
+	ways := []remedy.Way{{Text: "fix the change or discard it, or accept the repetition when you apply it"}}
 	if u.How == undoneRolledBack && !u.ByOperator && reader.Publish {
-		text += "; " + remedy.TryAgain.Run(remedy.RetryCommand(name.String(), u.effectID()))
+		// This accepts no harm, so a trial and a bake still protect the zone.
+		ways = append(ways, remedy.TryAgain.ByApplying(name.String(), u.effectID()))
+		if u.accept != nil {
+			ways = append(ways, remedy.AcceptHarm.ByApplying(name.String(), append([]string{u.effectID()}, u.accept...)...))
+		}
 	}
 	repeated := model.Problem{Code: string(problem.ChangeRolledBack), Message: text}
 	if u.How == undoneReverted {
 		repeated.Code = string(problem.ChangeReverted)
 	}
-	return model.WithFix(repeated, "fix the change or discard it, or accept the repetition when you apply it")
+	return model.WithWays(repeated, ways...)
 }
 
 // Parts names the sites, record sets and objects of z whose saved edits repeat an attempt. It returns nil
@@ -235,7 +241,8 @@ func (s *Builder) findUndone(ctx context.Context, zones []snapshot.SelectedZone,
 		case ro.Open():
 			u.OnTrial = true
 		case a.Rollout == "":
-			u.How, u.version, u.reason = undoneRolledBack, a.Version, a.Reason
+			u.How, u.version = undoneRolledBack, a.Version
+			u.reason, u.accept = change.SplitHarm(a.Reason)
 			u.Vetoed = true
 			u.ByOperator = u.ByOperator || a.Reason == "" // only a bake records a reason
 			if rest := a; !all {

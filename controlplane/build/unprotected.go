@@ -64,13 +64,13 @@ func (pre *Preview) WhyUnprotected(id zone.ID) *change.Reason {
 	rejected := pre.rejected[id].Where(func(e *ItemEdit) bool { return slices.Contains(needed, e.Item) })
 	switch {
 	case len(rejected) > 0:
-		return change.WithFix(why, "that item has a rejected or withdrawn edit, so its editor must correct it if needed and request it again; %s",
-			remedy.RequestReview.Run(remedy.ReviewCommand(name.String())))
+		return change.WithWays(why, remedy.Way{Text: "that item has a rejected or withdrawn edit, so its editor must correct it if needed and request it again"},
+			remedy.RequestReview.By(remedy.ReviewCommand(name.String())))
 	case pre.NeedsReview(id):
-		return change.WithFix(why, "have that edit reviewed and published first, or ask someone who made none of the edits; %s",
-			remedy.ApplyWhole.Run(remedy.ApplyCommand(name.String())))
+		return change.WithWays(why, remedy.Way{Text: "have that edit reviewed and published first, or ask someone who made none of the edits"},
+			remedy.ApplyWhole.ByApplying(name.String()))
 	}
-	return change.WithFix(why, "%s", remedy.ApplyWhole.Run(remedy.ApplyCommand(name.String())))
+	return change.WithWays(why, remedy.ApplyWhole.ByApplying(name.String()))
 }
 
 // UnprotectedBy predicts, without a build, what the plan of only some edits may expose.

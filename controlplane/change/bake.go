@@ -3,7 +3,9 @@ package change
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/exposure"
 	"github.com/guardyn-edge/guardyn/zone/zonediff"
@@ -138,8 +140,37 @@ func MovedHosts(before, after *zone.Zone) (hosts []string) {
 	return hosts
 }
 
+// acceptMark separates the values that accept a bake's findings from the stored text of its harm. Zone
+// attempts keep both in one column.
+const (
+	acceptMark = "; if that is intended, also pass"
+	acceptFlag = " --accept="
+)
+
+// JoinHarm returns the stored form of a bake's harm, and of the values that accept it.
+func JoinHarm(text string, accept []string) string {
+	if len(accept) == 0 {
+		return text
+	}
+	return text + acceptMark + acceptFlag + strings.Join(accept, acceptFlag)
+}
+
+// SplitHarm reverses JoinHarm.
+func SplitHarm(stored string) (text string, accept []string) {
+	at := strings.LastIndex(stored, acceptMark+acceptFlag)
+	if at < 0 {
+		return stored, nil
+	}
+	accept = strings.Split(stored[at+len(acceptMark+acceptFlag):], acceptFlag)
+	// The text quotes the paths that visitors have requested, which must never become part of a command.
+	if slices.ContainsFunc(accept, func(value string) bool { return remedy.Quote(value) != value }) {
+		return stored, nil
+	}
+	return stored[:at], accept
+}
+
 // HarmOf returns why a bake has rolled a zone back, after what became of its protections. The harm comes
-// last, because it can end with a command.
+// last, so that SplitHarm works on the result.
 func HarmOf(content ZoneContent) string {
 	if content.Protections == "" {
 		return content.Harm

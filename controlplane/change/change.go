@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/protocol/evidence"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/affected"
@@ -488,6 +489,8 @@ type Reason struct {
 	Effects []evidence.ImpactEffect `json:"effects,omitempty"`
 	// Cause is Message without its fix, if the two are known apart.
 	Cause string `json:"cause,omitempty"`
+	// Ways holds the fixes with which Message ends.
+	Ways []remedy.Way `json:"ways,omitempty"`
 	// Drafts names the parts whose saved edits conflict with the change, as a discard takes them.
 	Drafts []string `json:"drafts,omitempty"`
 }
@@ -496,7 +499,13 @@ func (r *Reason) Error() string { return r.Message }
 
 // WithFix appends a formatted fix to the message of r, and returns r.
 func WithFix(r *Reason, format string, a ...any) *Reason {
-	r.Cause, r.Message = r.Message, r.Message+"; "+fmt.Sprintf(format, a...)
+	return WithWays(r, remedy.Way{Text: fmt.Sprintf(format, a...)})
+}
+
+// WithWays is like WithFix for several fixes, or one with commands.
+func WithWays(r *Reason, ways ...remedy.Way) *Reason {
+	r.Cause, r.Ways = r.Message, ways
+	r.Message += "; " + remedy.Join(ways...)
 	return r
 }
 

@@ -87,7 +87,7 @@ func (z *Zone) runOps(content *ZoneContent, accepted bool) error {
 		if len(conflicts) > 1 {
 			why.Message += fmt.Sprintf(", like %d more", len(conflicts)-1)
 		}
-		return WithFix(why, "%s", remedy.DropDraft.Run(remedy.DiscardCommand(z.Ref.Name.String(), conflicts...)))
+		return WithWays(why, remedy.Discarding(z.Ref.Name.String(), conflicts...))
 	}
 	if content.JoinsDrafts {
 		saves = append(saves, z.joinDrafts(edits, conflicts)...)

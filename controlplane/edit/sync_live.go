@@ -73,7 +73,7 @@ func (y *Syncer) CompareLive(ctx context.Context, p model.Principal, wanted []*g
 
 func errSavedDeletion(name zone.Name) error {
 	why := change.Because(change.CodeDraft, "zone %s has a saved deletion that is unpublished", name)
-	return change.WithFix(why, "%s", remedy.DropDraft.Run(remedy.DiscardCommand(name.String())))
+	return change.WithWays(why, remedy.Discarding(name.String()))
 }
 
 // liveRun accumulates the result of CompareLive.

@@ -38,8 +38,8 @@ func (s *Publisher) checkWaiting(ctx context.Context, p model.Principal, targets
 			}
 			if what != "" {
 				why := change.Because(change.CodeConflict, "change %s is not published yet, and would make %s differ from the files", c.ID, what)
-				await := remedy.AwaitChange.Run(remedy.Line("change", "wait", c.ID))
-				return change.WithFix(why, "%s; %s", await, remedy.CancelChange.Run(remedy.Line("undo", c.ID)))
+				await := remedy.AwaitChange.By(remedy.Line("change", "wait", c.ID))
+				return change.WithWays(why, await, remedy.CancelChange.By(remedy.Line("undo", c.ID)))
 			}
 		}
 	}

@@ -195,8 +195,8 @@ func (r *run) whyOvertaken(ctx context.Context, content change.ZoneContent) (why
 			continue
 		}
 		why = change.Because(change.CodeConflict, "your unfinished change %s edits the same site, record or object, so this edit was not queued", c.ID)
-		await := remedy.AwaitChange.Run(remedy.Line("change", "wait", c.ID))
-		why = change.WithFix(why, "%s; %s", await, remedy.CancelChange.Run(remedy.Line("undo", c.ID)))
+		await := remedy.AwaitChange.By(remedy.Line("change", "wait", c.ID))
+		why = change.WithWays(why, await, remedy.CancelChange.By(remedy.Line("undo", c.ID)))
 		break
 	}
 	return why, err

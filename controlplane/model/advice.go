@@ -17,6 +17,8 @@ type ProblemDetail struct {
 	Rule string
 	// parts has one line for each of remedy.Target.Parts. A slice would make a Problem incomparable.
 	parts string
+	// ways is a pointer for the same reason.
+	ways *[]remedy.Way
 }
 
 // DetailOf returns the detail of p.
@@ -51,6 +53,22 @@ func WithFix(p Problem, fix string) Problem {
 	p.detail.Cause, p.Message = p.Message, p.Message+"; "+fix
 	return p
 }
+
+// WithWays is like WithFix for fixes that have commands.
+func WithWays(p Problem, ways ...remedy.Way) Problem {
+	return SetWays(WithFix(p, remedy.Join(ways...)), ways)
+}
+
+// SetWays sets the ways of p, and leaves its message alone.
+func SetWays(p Problem, ways []remedy.Way) Problem {
+	if len(ways) > 0 {
+		p.detail.ways = &ways
+	}
+	return p
+}
+
+// WaysOf returns the ways of p.
+func WaysOf(p Problem) []remedy.Way { return Given(p.detail.ways, nil) }
 
 // WithDeclaredFix is like WithFix for the fix that is declared for p's code. It suits a publisher.
 func WithDeclaredFix(p Problem) Problem {

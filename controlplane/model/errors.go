@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/protocol/policy"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
@@ -104,7 +105,11 @@ func MalformedBy(zn zone.Name, object string, err error) error {
 // ProblemsOf converts the problems or warnings of a build.
 func ProblemsOf(found []snapshot.Problem) (out []Problem) {
 	for _, p := range found {
-		out = append(out, Problem{Zone: p.Zone.String(), Object: p.Object, Code: p.Code, Message: p.Message, detail: ProblemDetail{Cause: p.Cause}})
+		converted := Problem{Zone: p.Zone.String(), Object: p.Object, Code: p.Code, Message: p.Message, detail: ProblemDetail{Cause: p.Cause}}
+		if p.Command != "" {
+			converted = SetWays(converted, []remedy.Way{{Text: p.Advice, Commands: []string{p.Command}}})
+		}
+		out = append(out, converted)
 	}
 	return out
 }

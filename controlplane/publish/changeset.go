@@ -184,7 +184,11 @@ func (s *Changes) resultOf(ctx context.Context, p model.Principal, stored *chang
 func whyEnded(c *change.Change) error {
 	why := *c.Reason
 	if c.Version != 0 || c.State == change.Cancelled {
-		why.Message = fmt.Sprintf("change %s ended as %s: %s", c.ID, c.State, why.Message)
+		ended := fmt.Sprintf("change %s ended as %s: ", c.ID, c.State)
+		why.Message = ended + why.Message
+		if why.Cause != "" {
+			why.Cause = ended + why.Cause
+		}
 	}
 	return &why
 }

@@ -187,7 +187,7 @@ func (l leftBehind) offerDiscard(why *change.Reason) *change.Reason {
 	if len(why.Drafts) == 0 {
 		return why
 	}
-	return change.WithFix(why, "%s", remedy.DropDraft.Run(remedy.DiscardCommand(l.next.Name.String(), why.Drafts...)))
+	return change.WithWays(why, remedy.Discarding(l.next.Name.String(), why.Drafts...))
 }
 
 // keepProtected ensures that leftovers open nothing in the saved zone. For example, a trial

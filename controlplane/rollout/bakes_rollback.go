@@ -79,13 +79,11 @@ func bakeHarm(zoneName string, findings []evidence.HealthFinding, writes string)
 	if writes != "" {
 		text += "; " + writes
 	}
-	for i, e := range FindingsFor(zoneName, &evidence.HealthAssessment{Findings: findings}) {
-		if i == 0 {
-			text += "; if that is intended, also pass"
-		}
-		text += " --accept=" + e.Accept
+	var accept []string
+	for _, e := range FindingsFor(zoneName, &evidence.HealthAssessment{Findings: findings}) {
+		accept = append(accept, e.Accept)
 	}
-	return text
+	return change.JoinHarm(text, accept)
 }
 
 // writesIn is the evidence.WritesText of what r undoes in some zones.

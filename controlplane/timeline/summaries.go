@@ -123,7 +123,8 @@ func (r *reader) harmOf(e *Entry) string {
 	for i, content := range e.Change.Content.Zones {
 		isSelected := r.ids == nil || slices.Contains(r.ids, e.Change.Zones[i].ID)
 		if isSelected && content.Harm != "" {
-			return change.HarmOf(content)
+			harm, _ := change.SplitHarm(change.HarmOf(content))
+			return harm
 		}
 	}
 	return ""

@@ -83,18 +83,21 @@ func (k *conflict) add(later []*target) {
 }
 
 // reason describes the conflict. rollback is the result of rollbackAdvice.
-func (k *conflict) reason(p model.Principal, t *target, rollback string) *change.Reason {
+func (k *conflict) reason(p model.Principal, t *target, rollback []remedy.Way) *change.Reason {
+	offer := func(why *change.Reason, repair string, more ...remedy.Way) *change.Reason {
+		return change.WithWays(why, slices.Concat([]remedy.Way{{Text: repair}}, more, rollback)...)
+	}
 	if k.removesZone {
 		why := change.Because(change.CodeConflict, "undoing %s would remove zone %s, but a later change has edited its %s", shortid.Of(t.ID), k.zone, k.item)
 		return change.WithFix(why, "gdn site rm and gdn record rm remove single sites and records")
 	}
 	if len(k.later) == 0 {
 		why := change.Because(change.CodeConflict, "change %s cannot be undone as a whole, because a later change %s", shortid.Of(t.ID), k.cause)
-		return change.WithFix(why, "%s, or find that change with gdn history --zone %s%s", k.repair, k.zone, rollback)
+		return offer(why, fmt.Sprintf("%s, or find that change with gdn history --zone %s", k.repair, k.zone))
 	}
 	cause := fmt.Sprintf("change %s cannot be undone as a whole, because %s by %s %s", shortid.Of(t.ID), shortid.Of(k.later[0].ID), k.later[0].Author.Label(), k.cause)
 	if k.incomplete {
-		return change.WithFix(change.Because(change.CodeConflict, "%s, and other changes are in the way too", cause), "%s%s", k.repair, rollback)
+		return offer(change.Because(change.CodeConflict, "%s, and other changes are in the way too", cause), k.repair)
 	}
 	slices.SortStableFunc(k.later, func(a, b *target) int { return cmp.Compare(b.Version, a.Version) })
 	why := change.Because(change.CodeConflict, "%s", cause)
@@ -102,12 +105,12 @@ func (k *conflict) reason(p model.Principal, t *target, rollback string) *change
 	for _, l := range k.later {
 		isVersion := l.wholeVersion != 0
 		if publish.MayRevert(p, l.Change) != nil || (isVersion && model.IsTenant(p)) {
-			return change.WithFix(why, "%s, or ask an operator to undo that first%s", k.repair, rollback)
+			return offer(why, k.repair+", or ask an operator to undo that first")
 		}
 		commands = append(commands, remedy.Line("undo", shortid.Of(l.ID)))
 	}
 	commands = append(commands, remedy.Line("undo", shortid.Of(t.ID)))
-	return change.WithFix(why, "%s; %s%s", k.repair, remedy.UndoLater.Run(commands...), rollback)
+	return offer(why, k.repair, remedy.UndoLater.By(commands...))
 }
 
 // laterWrites opens up to maxTracedVersions versions of a zone, and follows an item through up to

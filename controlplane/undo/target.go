@@ -94,7 +94,7 @@ func errUnnamed(p model.Principal, t *target) error {
 	id := shortid.Of(t.ID)
 	edits := strings.Join(plural.FirstLines(change.DescribeFor(p, t.Change), 3), ", ")
 	why := change.Because(change.CodeTarget, "an undo must name a change that is live, and your last one is %s (%s)", id, edits)
-	return change.WithFix(why, "%s", remedy.UndoThis.Run(remedy.Line("undo", id)))
+	return change.WithWays(why, remedy.UndoThis.By(remedy.Line("undo", id)))
 }
 
 // firstAttempt returns the change that an earlier request made with an idempotency key, or nil.

@@ -20,6 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -218,7 +219,11 @@ func (s *Undo) undo(ctx context.Context, p model.Principal, r Request) (res Resu
 			return res, err
 		}
 		if t.notUrgent != "" {
-			res.explain("this is an ordinary safe change, because "+t.notUrgent, s.rollbackAdvice(ctx, t))
+			advice := ""
+			if rollback := s.rollbackAdvice(ctx, t); rollback != nil {
+				advice = "; " + remedy.Join(rollback...)
+			}
+			res.explain("this is an ordinary safe change, because "+t.notUrgent, advice)
 		}
 		res.Action = Revert
 		res.ChangeResult, err = s.revert(ctx, p, t, o)

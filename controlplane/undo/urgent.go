@@ -101,19 +101,19 @@ func restoresValueOf(first, second change.Edit) bool {
 // because it takes the zones from a stored version.
 func (s *Undo) withRollbackAdvice(ctx context.Context, t *target, why *change.Reason) *change.Reason {
 	lacksMemory := slices.ContainsFunc(why.Problems, func(p model.Problem) bool { return p.Code == footprint.Code })
-	advice := s.rollbackAdvice(ctx, t)
-	if !lacksMemory || advice == "" {
+	rollback := s.rollbackAdvice(ctx, t)
+	if !lacksMemory || rollback == nil {
 		return why
 	}
-	problem := model.Problem{Code: footprint.Code, Message: "the undo does not fit in memory" + advice}
+	problem := model.WithWays(model.Problem{Code: footprint.Code, Message: "the undo does not fit in memory"}, rollback...)
 	return &change.Reason{Code: why.Code, Message: "the undo is too large", Problems: []model.Problem{problem}}
 }
 
-// rollbackAdvice returns a clause with the emergency rollback that removes t, or "" if there is none.
-func (s *Undo) rollbackAdvice(ctx context.Context, t *target) string {
+// rollbackAdvice returns the emergency rollback that removes t, or nil if there is none.
+func (s *Undo) rollbackAdvice(ctx context.Context, t *target) []remedy.Way {
 	row, err := s.store.SnapshotByVersion(ctx, t.Version)
 	if err != nil || t.isRedo() || row.ParentVersion == 0 {
-		return ""
+		return nil
 	}
 	command := fmt.Sprintf("gdn rollback v%d --emergency", row.ParentVersion)
 	if len(t.Zones) <= maxNamedZones {
@@ -121,7 +121,7 @@ func (s *Undo) rollbackAdvice(ctx context.Context, t *target) string {
 			command += " --zone " + z.Name.String()
 		}
 	}
-	return "; " + remedy.RollBackNow.Run(command)
+	return []remedy.Way{remedy.RollBackNow.By(command)}
 }
 
 // maxNamedZones limits the zones in a suggested command.

@@ -17,6 +17,7 @@ const (
 	AfterRepair     Advice = "once that origin works"
 	AwaitOutcome    Advice = "for the outcome"
 	TryAgain        Advice = "to try it again without accepting harm"
+	AcceptHarm      Advice = "if that harm is intended"
 
 	DropRefused  Advice = "to drop the refused edit, which is still saved"
 	DropDraft    Advice = "to drop the saved edit"
@@ -63,18 +64,5 @@ func (a Advice) Run(commands ...string) string {
 	return string(a) + runs + strings.Join(commands, andThen)
 }
 
-// In returns this advice with its command, if a message ends with that. Otherwise it returns "".
-func (a Advice) In(message string) string {
-	if at := strings.LastIndex(message, "; "+a.Run()); at >= 0 {
-		return message[at+len("; "):]
-	}
-	return ""
-}
-
 // Then adds a command to a text that ends with the result of Run.
 func Then(text, command string) string { return text + andThen + command }
-
-// Alternatives splits the fix of a message before each "; to", so that every command can end a line.
-func Alternatives(fix string) []string {
-	return strings.Split(strings.ReplaceAll(fix, "; to ", "\nto "), "\n")
-}

@@ -20,10 +20,6 @@ func Line(args ...string) string {
 // ApplyCommand returns the command that publishes the saved edits of one zone.
 func ApplyCommand(zone string) string { return Line("apply", "--safe", "--zone", zone) }
 
-// RetryCommand returns the command that publishes again what a bake has rolled back in a zone. id is
-// that of the repetition. It accepts no harm, so a trial and a bake still protect the zone.
-func RetryCommand(zone, id string) string { return ApplyCommand(zone) + " --accept=" + id }
-
 // ReviewCommand returns the command that asks a colleague to publish them.
 func ReviewCommand(zone string) string { return Line("review", "request", zone) }
 
@@ -36,14 +32,13 @@ func DiscardCommand(zone string, parts ...string) string {
 	return Line(slices.Concat([]string{"discard", zone}, NamedParts(parts))...)
 }
 
-// WithFlags adds global flags to the commands that a text offers, or that it is. Without the reader's --context, for
-// example, they would act on another control plane.
-func WithFlags(text string, flags []string) string {
-	program := Line(flags...) + " "
-	if arguments, isCommand := strings.CutPrefix(text, "gdn "); isCommand {
-		text = program + arguments
+// WithFlags adds global flags to a gdn command, and returns any other unchanged. Without the reader's
+// --context, for example, it would act on another control plane.
+func WithFlags(command string, flags []string) string {
+	if arguments, isOurs := strings.CutPrefix(command, "gdn "); isOurs {
+		return Line(flags...) + " " + arguments
 	}
-	return strings.NewReplacer(runs+"gdn ", runs+program, andThen+"gdn ", andThen+program).Replace(text)
+	return command
 }
 
 // Quote quotes a word for a POSIX shell. The result has no control characters, so that printing it

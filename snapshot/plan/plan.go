@@ -112,6 +112,8 @@ type Problem struct {
 	Cause string `json:"cause,omitempty"`
 	// Older is set only in a verbose plan or a dry run, and only for the zones that it changes.
 	Older bool `json:"older,omitzero" doc:"Whether the live content of the changed zone has this warning too."`
+	// Command, if set, fixes the problem. Advice is what Message has between Cause and that.
+	Advice, Command string `json:"-"`
 	// ID identifies the zone unambiguously, since two zones may have the same name.
 	ID zone.ID `json:"-"`
 }

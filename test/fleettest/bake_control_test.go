@@ -137,6 +137,24 @@ func TestInferredRollbackOffersAPlainRetry(t *testing.T) {
 	})
 }
 
+func TestRollbackOffersToAcceptItsHarm(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f, _, green := startMembersSite(t, "")
+		f.succeeds(setShop + "--now --origin " + green.url)
+		green.membersStatus.Store(http.StatusInternalServerError)
+		f.membersVisit(time.Minute)
+		f.membersGet("blue")
+		status := f.succeeds("status example.com")
+		wantText(t, f.lineAfter(remedy.AcceptHarm.Run(), status), "--expect=")
+		f.colleague("vic", "viewer").matches("status example.com", "a bake rolled back", "!--accept")
+
+		f.takes(remedy.AcceptHarm, status)
+		f.membersVisit(time.Minute)
+		green.membersStatus.Store(0)
+		f.membersGet("green")
+	})
+}
+
 func TestSharedOutageBlamesNoChange(t *testing.T) {
 	for name, change := range map[string]func(fleet, *membersOrigin){
 		"move":           func(f fleet, green *membersOrigin) { f.succeeds(setShop + "--now --origin " + green.url) },

@@ -25,6 +25,7 @@ var followedElsewhere = map[remedy.Advice]struct{ file, text string }{
 	remedy.RepeatEdit:             {here + "now_risks_test.go", "takes(remedy.RepeatEdit"},
 	remedy.ApplyFirst:             {here + "now_risks_test.go", "takes(remedy.ApplyFirst"},
 	remedy.TryAgain:               {here + "bake_control_test.go", "takes(remedy.TryAgain"},
+	remedy.AcceptHarm:             {here + "bake_control_test.go", "takes(remedy.AcceptHarm"},
 	remedy.UndoVersion:            {here + "undo_urgent_test.go", "takes(remedy.UndoVersion"},
 	remedy.UndoNow:                {here + "undo_urgent_test.go", "remedy.UndoNow"},
 	remedy.RollBackNow:            {here + "undo_urgent_test.go", "remedy.RollBackNow"},

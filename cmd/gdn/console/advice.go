@@ -1,8 +1,6 @@
 package console
 
 import (
-	"regexp"
-
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
@@ -82,16 +80,9 @@ func (r *request) planFindings(all []plan.Problem) (found []finding) {
 	return found
 }
 
-// flagAdvice matches the two ways in which the stored findings of trials and bakes name the flag that
-// accepts them. A stored text may have been cut off.
-var flagAdvice = regexp.MustCompile(`; if that is intended, (publish it again with|also pass)( --accept=[\w:%]*)*|; to try it again without[^;]*| \(if this is intended, use [^)]*\)?`)
-
-// withoutFlags is like excerpt, and removes the advice for the command line. The review has a checkbox instead.
-func withoutFlags(text string) string { return excerpt(flagAdvice.ReplaceAllString(text, "")) }
-
 // reasonText formats the reason of a waiting or failed change.
 func reasonText(why *client.ChangeReason) string {
-	return withoutFlags(Capitalize(describe.ForChange(why.Code).For(why.Message, why.Cause)))
+	return excerpt(Capitalize(describe.ForChange(why.Code).For(why.Message, why.Cause)))
 }
 
 // unverified reports whether the zone's workspace has yet to prove that it owns the name.

@@ -42,12 +42,16 @@ func (a *Invocation) TargetFlags() (flags []string) {
 
 // Offer returns advice with a command other than this one, for the same control plane.
 func (a *Invocation) Offer(advice remedy.Advice, commands ...string) string {
-	return a.ForThisTarget(advice.Run(commands...))
+	var directed []string
+	for _, command := range commands {
+		directed = append(directed, a.ForThisTarget(command))
+	}
+	return advice.Run(directed...)
 }
 
-// ForThisTarget directs a command, or those that a text offers, to this invocation's control plane.
-func (a *Invocation) ForThisTarget(text string) string {
-	return remedy.WithFlags(text, a.TargetFlags())
+// ForThisTarget directs a command to this invocation's control plane.
+func (a *Invocation) ForThisTarget(command string) string {
+	return remedy.WithFlags(command, a.TargetFlags())
 }
 
 // FlagAt returns the flag with which valid arguments start, or nil, and how many of them it takes up.

@@ -1,11 +1,9 @@
 package publishcmd
 
 import (
-	"context"
 	"encoding/hex"
 	"errors"
 	"net/http"
-	"regexp"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -36,24 +34,6 @@ func (f *ApplyFlags) setExpected(value string) error {
 		return errors.New("write the 64 hex digits of plan_hash from gdn plan --json")
 	}
 	return nil
-}
-
-// offeredApply matches advice that ends a line with remedy.ApplyCommand or remedy.RetryCommand.
-var offeredApply = regexp.MustCompile(`(?m)` + remedy.Advice("").Run() + `gdn (?:--\S+ \S+ )*apply --safe --zone ([\w.-]+)(?: --accept=\w+)?$`)
-
-// limitApplies adds --expect to the applies that the control plane offers in a text. It cannot add that
-// itself, because only the CLI knows the short form.
-func (a *Publisher) limitApplies(text string) string {
-	return offeredApply.ReplaceAllStringFunc(text, func(offer string) string {
-		c, err := a.Client()
-		if err != nil {
-			return offer
-		}
-		ctx, cancel := context.WithTimeout(a.Command.Context(), describeTimeout)
-		defer cancel()
-		zoneName := offeredApply.FindStringSubmatch(offer)[1]
-		return offer + " " + describe.ExpectSaved(ctx, c, zoneName)
-	})
 }
 
 // checkShown refuses a plan other than the one for which this command was offered.

@@ -144,7 +144,7 @@ func (w *changeWait) retryHint(ctx context.Context) string {
 	}
 	var hints []string
 	for _, e := range evidence.Repetitions(plan.Zones) {
-		retry := w.a.Offer(remedy.TryAgain, remedy.RetryCommand(e.Zone, e.ID))
+		retry := w.a.wordWay(remedy.TryAgain.ByApplying(e.Zone, e.ID))
 		hints = append(hints, "the edits of "+e.Zone+" are still saved; "+retry)
 	}
 	return strings.Join(hints, "\n")

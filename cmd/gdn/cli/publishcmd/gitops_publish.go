@@ -44,7 +44,7 @@ func refusalError(why *client.ChangeReason) error {
 	if why == nil {
 		return nil
 	}
-	e := &client.Error{Status: http.StatusConflict, Code: why.Code, Detail: why.Message, Cause: why.Cause, Errors: why.Errors, Effects: why.Effects}
+	e := &client.Error{Status: http.StatusConflict, Code: why.Code, Detail: why.Message, Cause: why.Cause, Ways: why.Ways, Errors: why.Errors, Effects: why.Effects}
 	if why.Code == change.CodeProblems && len(why.Errors) > 0 { // its message would list them again
 		e.Detail = cmdutil.Count(len(why.Errors), "problem") + "; nothing was changed"
 	}

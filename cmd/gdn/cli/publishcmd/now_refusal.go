@@ -36,7 +36,7 @@ func (n *nowEdit) explain(ctx context.Context, err error) error {
 		code = ended.code
 	}
 	switch {
-	case code == change.CodeConflict && fixOf(refusal) != "":
+	case code == change.CodeConflict && waysOf(refusal) != nil:
 		a.alternatives = append(a.alternatives, "after that, "+a.Repeat(remedy.RepeatEdit, nil, nil))
 	case code == change.CodeConflict:
 		return cmdutil.Hint(err, "gdn history shows the other change; %s", a.Repeat(remedy.RepeatEdit, nil, nil))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
@@ -81,8 +80,7 @@ func (a *Publisher) FindingLines(f describe.Finding, nodes int) []string {
 	if f.Severity == problem.Warning {
 		mark = "warning: "
 	}
-	retry := remedy.TryAgain.In(f.Title()) // it gets a line of its own
-	lines := []string{mark + strings.TrimSuffix(f.Title(), "; "+retry)}
+	lines := []string{mark + f.Title()}
 	if p := f.Runtime; p != nil {
 		seen := fmt.Sprintf("  on %d of %s", p.Nodes, cmdutil.Count(nodes, "node"))
 		if isSeenFromOutside(p) {
@@ -100,8 +98,8 @@ func (a *Publisher) FindingLines(f describe.Finding, nodes int) []string {
 		}
 	}
 	lines = append(lines, a.fixLines(f.Fix)...)
-	if retry != "" {
-		lines = append(lines, "  "+a.ForThisTarget(a.limitApplies(retry)))
+	for _, w := range f.Ways {
+		lines = append(lines, "  "+a.wordWay(w))
 	}
 	for _, related := range f.Related {
 		lines = append(lines, "  "+related.Summary)

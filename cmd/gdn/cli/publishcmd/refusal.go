@@ -12,18 +12,13 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
 	"github.com/guardyn-edge/guardyn/controlplane/change"
-	"github.com/guardyn-edge/guardyn/protocol/problem"
 	"github.com/guardyn-edge/guardyn/protocol/remedy"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // This file ends a refusal with the ways on from it, one on each line.
 
 // hintIndent continues a hint on the next line.
 const hintIndent = "\n      "
-
-// codesWithFix lists the refusals whose message has a better fix than a general hint for their code.
-var codesWithFix = []string{change.CodeDraft, change.CodeConflict, change.CodeExposure, change.CodeReview, change.CodeState}
 
 // advise completes the message and the hint of an error.
 func (a *Publisher) advise(err error, message, general string) (_, hints string) {
@@ -35,19 +30,10 @@ func (a *Publisher) advise(err error, message, general string) (_, hints string)
 	if len(stop.Effects) > 0 && !stop.unhelpful && !stop.declined {
 		ways = append(ways, a.acceptHint(stop.Effects))
 	}
-	if fix := fixOf(cmdutil.RefusalOf(err)); fix != "" {
-		message = strings.Replace(message, "; "+fix, "", 1)
-		fix = a.ForThisTarget(fix)
-		if cmdutil.RefusalOf(err).Code == change.CodeDraft && strings.HasPrefix(fix, string(remedy.DropDraft)) && a.canPrintCommand() {
-			fix = remedy.Then(fix, a.CommandWith(nil, nil))
-		}
-		ways = append(ways, remedy.Alternatives(fix)...)
-	}
-	// A problem's line ends with its editor and workspace, which would spoil a copied command.
-	for _, p := range cmdutil.RefusalOf(err).Errors {
-		if offer := grantIn(p); offer != "" {
-			message = strings.Replace(message, "; "+offer, "", 1)
-			ways = append(ways, offer)
+	message, offered := separateWays(err, message)
+	for _, w := range offered {
+		if line := a.wordWay(w); !slices.Contains(ways, line) { // several problems can have one fix
+			ways = append(ways, line)
 		}
 	}
 	if ways == nil && !stop.declined && general != "" {
@@ -61,27 +47,7 @@ func (a *Publisher) advise(err error, message, general string) (_, hints string)
 	if len(stop.Effects) > 0 && !stop.shown && !a.JSON {
 		message += "\n" + strings.TrimSuffix(effectLines(stop.Effects), "\n")
 	}
-	return a.limitApplies(message), a.limitApplies(strings.Join(ways, hintIndent))
-}
-
-// grantIn returns the offer of a grant that ends a problem, or "". A tenant chooses the path in that
-// message, and could imitate an offer there. The real one is the only one, and ends with a workspace's ID.
-func grantIn(p client.Problem) string {
-	lacksGrant := p.Code == string(problem.DirectoryNotGranted) || p.Code == string(problem.SocketNotGranted)
-	offer := strings.TrimSuffix(remedy.GrantPath.In(p.Message), ".")
-	_, err := zone.ParseID(offer[strings.LastIndex(offer, " ")+1:])
-	if !lacksGrant || err != nil || strings.Count(p.Message, string(remedy.GrantPath)) != 1 {
-		return ""
-	}
-	return offer
-}
-
-// fixOf returns what a refusal has after its cause, or "".
-func fixOf(e *client.Error) string {
-	if e.Cause == "" || len(e.Cause) > len(e.Detail) || !slices.Contains(codesWithFix, e.Code) {
-		return ""
-	}
-	return strings.TrimPrefix(e.Detail[len(e.Cause):], "; ")
+	return message, strings.Join(ways, hintIndent)
 }
 
 // checkRefusal returns an error if some of the missing effects are declared checks that fail. Those

@@ -39,16 +39,16 @@ func (a *Publisher) reviewRequestCommand() *cobra.Command {
 				a.Notef("warning: the request cannot be published yet: %s\n", r.Warning)
 				return nil
 			}
-			a.Notef("Send it to a colleague. A further edit of the same items voids it.\n  %s\n", approvalOf(*r))
+			a.Notef("Send it to a colleague. A further edit of the same items voids it.\n  %s\n", remedy.ApproveReview.Run(approvalOf(*r)))
 			return nil
 		}))
 	cmd.Flags().StringVarP(&in.Message, "message", "m", "", "`TEXT` that tells the reviewer the reason")
 	return cmd
 }
 
-// approvalOf returns the advice that publishes the edits of a request.
+// approvalOf returns the command that publishes the edits of a request.
 func approvalOf(r client.Review) string {
-	return remedy.ApproveReview.Run(remedy.Line("review", "approve", shortid.Of(r.ID)))
+	return remedy.Line("review", "approve", shortid.Of(r.ID))
 }
 
 // maxStatusReviews limits the requests that a status lists.
@@ -67,7 +67,7 @@ func (a *Publisher) PrintWaitingReviews(all []client.Review) {
 		case r.Warning != "":
 			a.Printf("  it cannot be published yet: %s\n", r.Warning)
 		case r.Kind == client.ReviewOfPlan:
-			a.Printf("  %s\n", remedy.WithFlags(approvalOf(r), a.TargetFlags()))
+			a.Printf("  %s\n", a.Offer(remedy.ApproveReview, approvalOf(r)))
 		case r.Undoes != "":
 			a.Printf("  a second person checks it with gdn undo %s --dry-run, and runs gdn review approve %s\n", shortid.Of(r.Undoes), shortid.Of(r.ID))
 		default:

@@ -18,6 +18,8 @@ type Finding struct {
 	Summary  string
 	// Fix has no text if Summary includes the fix, as that of a validation error does.
 	Fix remedy.Offer
+	// Ways holds the commands that are an alternative to Fix.
+	Ways []client.Way
 	// Runtime has the nodes and the time. It is nil for the problems and warnings in a zone's state.
 	Runtime *client.RuntimeProblem
 	// Related holds the consequences that have a separate fix, such as undoing the change after
@@ -50,6 +52,7 @@ func FindingOf(p client.Problem) Finding {
 	}
 	// The cause names the object in the user's terms.
 	f.Summary, f.Fix = cmp.Or(p.Cause, p.Message), remedy.Offer(*p.Remedy)
+	f.Ways = slices.DeleteFunc(slices.Clone(p.Ways), func(w client.Way) bool { return len(w.Commands) == 0 })
 	if code := problem.Code(p.Code); code.Declared() {
 		f.Severity = code.Declaration().Severity
 	}
