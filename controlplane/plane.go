@@ -249,7 +249,7 @@ func New(cfg Config) (*Plane, error) {
 	p.edit.Syncer.CheckOriginsLike(p.sites)
 	p.liveEdits = &liveedit.Publisher{
 		Queue: db.Queue, Clock: clock, Zones: p.edit.Zones, Sites: p.sites, Syncer: p.edit.Syncer,
-		Versions: p.live.Versions, Builder: builder, Changes: p.publish.Changes,
+		Versions: p.live.Versions, Builder: builder, Changes: p.publish.Changes, History: p.history.ZoneHistory,
 	}
 	return p, nil
 }

@@ -14,7 +14,7 @@ import (
 type Edit struct {
 	Zone string `json:"zone,omitempty" doc:"The zone's name or ID. For put_site, it is the optional name of the zone to use or create. add_site and remove_site take none."`
 
-	Operations []Operation           `json:"operations,omitempty" doc:"Set or remove records and whole objects."`
+	Operations []Operation           `json:"operations,omitempty" doc:"Set or remove records and whole objects. A single remove without contents means the only record of its set."`
 	AddSite    *NewSite              `json:"add_site,omitzero" doc:"Proxy a host to its origins."`
 	PutSite    *SiteEdit             `json:"put_site,omitzero" doc:"Create a site, or replace its origins and options."`
 	RemoveSite string                `json:"remove_site,omitempty" doc:"Remove the site with this host."`

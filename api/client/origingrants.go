@@ -19,18 +19,20 @@ type OriginGrant struct {
 
 // OriginGrants lists all grants by range.
 type OriginGrants struct {
-	Grants    []OriginGrant `json:"grants" doc:"The grants, by range."`
-	Inherited []OriginGrant `json:"inherited,omitempty" doc:"The inherited grants of directories, which are for one zone and reserve nothing."`
-	OldNodes  []string      `json:"old_nodes,omitempty" doc:"The active nodes that are too old to enforce grants."`
-	CutOff    []Problem     `json:"cut_off,omitempty" doc:"After a request to grant or revoke: the published origins and directories that lose access."`
-	Closed    []string      `json:"closed,omitempty" doc:"The directories that no workspace can serve, because their last grant was revoked."`
+	Grants    []OriginGrant  `json:"grants" doc:"The grants, by range."`
+	Inherited []OriginGrant  `json:"inherited,omitempty" doc:"The inherited grants of directories, which are for one zone and reserve nothing."`
+	OldNodes  []string       `json:"old_nodes,omitempty" doc:"The active nodes that are too old to enforce grants."`
+	CutOff    []Problem      `json:"cut_off,omitempty" doc:"After a request to grant or revoke: the published origins and directories that lose access."`
+	Effects   []ImpactEffect `json:"effects,omitempty" doc:"After a request to grant: cut_off as one effect, which needs consent."`
+	Closed    []string       `json:"closed,omitempty" doc:"The directories that no workspace can serve, because their last grant was revoked."`
 }
 
 // NewOriginGrant is a request to grant a range.
 type NewOriginGrant struct {
 	Range            string   `json:"range" doc:"A private or loopback range in CIDR notation, one address, or the absolute path of a directory on the nodes."`
 	Workspaces       []string `json:"workspaces" doc:"The names or IDs of the workspaces to add."`
-	AcceptDisruption bool     `json:"accept_disruption,omitzero" doc:"Grant a directory even if published sites of other workspaces lose it. A range needs no such consent."`
+	AcceptDisruption bool     `json:"accept_disruption,omitzero" doc:"Grant it even if published sites of other workspaces lose it."`
+	Accept           []string `json:"accept,omitempty" doc:"The accept value of that effect, as consent to only those losses."`
 	DryRun           bool     `json:"dry_run,omitzero" doc:"Return what would lose access, without granting anything."`
 }
 

@@ -26,6 +26,9 @@ type WriteOptions struct {
 	IfRevision int64
 	// IfAbsent fails the write with 412 if the object exists.
 	IfAbsent bool
+	// Accept lists the [ImpactEffect.Accept] values of the protecting rules that [Client.PutRuleset] may remove
+	// or change without IfRevision. It is a pointer, so that the options stay comparable.
+	Accept *[]string
 }
 
 // Whoami describes the user and workspace associated with a token.

@@ -134,6 +134,9 @@ func getObject[T any](ctx context.Context, c *Client, path string) (*T, int64, e
 func putObject[T any](ctx context.Context, c *Client, path string, v T, o WriteOptions) (*T, int64, error) {
 	out := new(T)
 	r := httpapi.Request{Method: http.MethodPut, Path: path, Header: o.header()}
+	if o.Accept != nil {
+		r.Query = url.Values{"accept": {strings.Join(*o.Accept, ",")}}
+	}
 	rev, err := c.conn.Do(ctx, replacement(r, v), out)
 	if err != nil {
 		return nil, 0, err

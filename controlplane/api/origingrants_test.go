@@ -144,12 +144,16 @@ func TestGrantsNameWhatTheyCutOff(t *testing.T) {
 	p.expect("editor", `PUT /v1/sites/files.example.com {"files":"/srv/www","tls":"none","paths":{"/api":{"origins":["10.1.0.5:80"]}}}`, 200)
 	p.publish("first")
 	const directory, cutOff = `POST /v1/origin-grants {"range":"/srv/www/shop","workspaces":["Other"]`, "site files.example.com"
-	p.expect("operator", directory+`}`, 422, "grant_cuts_off", cutOff, `"workspace":"Acme"`)
+	p.expect("operator", directory+`}`, 409, "grant_cuts_off", cutOff, `"workspace":"Acme"`)
 	p.expect("operator", directory+`,"dry_run":true}`, 200, cutOff)
 	p.expect("operator", "GET /v1/origin-grants", 200, "!Other")
 	p.expect("operator", directory+`,"accept_disruption":true}`, 200, cutOff, "Other")
 	p.expect("operator", directory+`}`, 200, "!cut_off")
-	p.expect("operator", `POST /v1/origin-grants {"range":"10.1.0.0/16","workspaces":["Other"]}`, 200, "loses origin 10.1.0.5:80")
+	const addresses = `POST /v1/origin-grants {"range":"10.1.0.0/16","workspaces":["Other"]`
+	p.expect("operator", addresses+`}`, 409, "consent_required", "loses origin 10.1.0.5:80")
+	p.expect("operator", addresses+`,"accept":["00000000"]}`, 409, "consent_required")
+	p.expect("operator", addresses+`,"dry_run":true}`, 200, `"effects"`)
+	p.expect("operator", addresses+`,"accept_disruption":true}`, 200, "loses origin 10.1.0.5:80")
 }
 
 func TestUndoReturnsOnlyToAGrantedDirectory(t *testing.T) {

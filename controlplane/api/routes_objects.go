@@ -58,6 +58,10 @@ func kindRoutes[T, W, L any](h *Handler, k kinds.Of[T], out func(T) W, in func(W
 	objects, param := edit.ObjectsOf(h.plane.Edit().Zones, k), string(k.Naming)
 	base := "/v1/zones/{zone}/" + k.Segment()
 	one := base + "/{" + param + "}"
+	var consent []string
+	if k.Kind == kinds.Ruleset.Kind {
+		consent = []string{"accept"}
+	}
 	return []*route{
 		read(route{
 			pattern: base, access: forUsers, role: "viewer", scope: scopeRead, query: []string{"limit", "cursor"},
@@ -87,8 +91,14 @@ func kindRoutes[T, W, L any](h *Handler, k kinds.Of[T], out func(T) W, in func(W
 		}),
 		write(route{
 			method: http.MethodPut, pattern: one, access: forUsers, role: "editor", scope: scopeEdit, conditional: true, limit: int64(k.MaxBytes),
-			summary: "Create or replace a " + k.Noun, headers: replacementHeaders,
+			summary: "Create or replace a " + k.Noun, headers: replacementHeaders, query: consent,
 		}, func(c *call, v W) (W, error) {
+			if set, isRuleset := any(v).(client.Ruleset); isRuleset && c.condition.revision == 0 {
+				err := h.plane.History().ZoneHistory.CheckSavedRules(c.r.Context(), c.principal, c.param("zone"), c.param(param), set.Rules, c.acceptedEffects())
+				if err != nil {
+					return v, err
+				}
+			}
 			o, err := replaceObject(c, k, c.param(param), v, out, in)
 			if err != nil {
 				return out(o.Value), err

@@ -10,7 +10,7 @@ import (
 func (h *Handler) originGrantRoutes() []*route {
 	grants := h.plane.Fleet().Grants
 	respond := func(st fleet.GrantStatus, err error) (client.OriginGrants, error) {
-		out := client.OriginGrants{OldNodes: st.OldNodes}
+		out := client.OriginGrants{OldNodes: st.OldNodes, Effects: st.Effects}
 		for _, g := range st.Grants {
 			grant := client.OriginGrant{
 				Range: g.Subject(), Workspace: g.WorkspaceName, WorkspaceID: g.Workspace, GrantedAt: g.At.UTC(),
@@ -49,7 +49,7 @@ func (h *Handler) originGrantRoutes() []*route {
 			summary: "Grant a private range or a directory to workspaces, and close it to all others",
 		}, func(c *call, in client.NewOriginGrant) (client.OriginGrants, error) {
 			return respond(grants.Add(c.r.Context(), c.principal, fleet.GrantRequest{
-				Subject: in.Range, Workspaces: in.Workspaces, AcceptDisruption: in.AcceptDisruption, DryRun: in.DryRun,
+				Subject: in.Range, Workspaces: in.Workspaces, Accept: in.Accept, AcceptDisruption: in.AcceptDisruption, DryRun: in.DryRun,
 			}))
 		}),
 		write(route{

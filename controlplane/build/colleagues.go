@@ -32,6 +32,18 @@ func (s *Builder) ColleaguesAtRisk(ctx context.Context, p model.Principal, ids [
 	return names, err
 }
 
+// PublishedEditors returns who saved the edits of an item that an apply has published last. It returns nil
+// if the item was saved again since.
+func (s *Builder) PublishedEditors(ctx context.Context, id zone.ID, item change.Item) (editors []model.Credential, _ error) {
+	edits, err := s.drafts.DraftEdits(ctx, []zone.ID{id})
+	for _, e := range edits[id] {
+		if e.Published && e.By.User != "" && e.Item == change.KeyOf(item) {
+			editors = append(editors, e.By)
+		}
+	}
+	return editors, err
+}
+
 // ColleaguesIn returns the names of p's colleagues who have edits in a draft.
 func ColleaguesIn(p model.Principal, d model.Draft) (names []string) {
 	me := model.CredentialOf(p)

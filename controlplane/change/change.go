@@ -231,6 +231,8 @@ type Author struct {
 	Operators string `json:"operators,omitempty"`
 	// Exempt means that an operator has exempted the author's token from review.
 	Exempt bool `json:"exempt,omitzero"`
+	// Session means that the request came from a console session.
+	Session bool `json:"session,omitzero"`
 	// Key is set for a dynamic update, which has no user.
 	Key *Key `json:"key,omitzero"`
 
@@ -265,13 +267,19 @@ func AuthorOf(p model.Principal) Author {
 	return Author{
 		UserID: p.UserID, TokenID: p.TokenID, Email: p.Email, From: p.From, Operator: p.Operator,
 		Admin: model.PublishesAsAdmin(p), Issuer: model.IssuerOf(p), Vouches: model.Vouches(p), Republishes: model.Republishes(p),
-		Issuers: source.Issuers, Operators: source.Operators, Exempt: source.ReviewExempt,
+		Issuers: source.Issuers, Operators: source.Operators, Exempt: source.ReviewExempt, Session: model.CredentialOf(p).Session,
 	}
 }
 
 // HoldersOf returns everyone who may have made a request as a.
 func HoldersOf(a Author) model.Holders {
 	return model.Holders{User: a.Email, Issuers: a.Issuers, Operators: a.Operators}
+}
+
+// CredentialOf returns the credential with which a user has made a request as a. Only an operator, an admin
+// or a scoped token can publish.
+func CredentialOf(a Author) model.Credential {
+	return model.Credential{User: a.Email, Token: a.TokenID, Session: a.Session, Scoped: !a.Operator && !a.Admin}
 }
 
 // maxEditors limits Request.Editors.

@@ -8,8 +8,10 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/controlplane/access"
+	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/feature"
@@ -49,13 +51,16 @@ type GrantStatus struct {
 	OldNodes []string
 	// CutOff is set by Add and Remove. It lists what workspaces have published and lose.
 	CutOff []model.Problem
+	// Effects is set by Add. It has one effect for all of CutOff.
+	Effects []evidence.ImpactEffect
 }
 
 // GrantRequest is a request to grant a range or a directory.
 type GrantRequest struct {
 	Subject    string
 	Workspaces []string // names or IDs
-	// AcceptDisruption allows a directory's grant to stop sites. That of a range has never needed consent.
+	// A grant that stops sites needs AcceptDisruption, or its effect in Accept.
+	Accept           []string
 	AcceptDisruption bool
 	DryRun           bool
 }
@@ -186,11 +191,13 @@ func (s *Grants) Add(ctx context.Context, p model.Principal, r GrantRequest) (Gr
 		next = origingrant.Add(next, g)
 	}
 	st.CutOff, err = s.cutOff(ctx, st.Grants, next)
+	st.Effects = cutOffEffects(r.Subject, st.CutOff)
 	if err != nil || r.DryRun {
 		return st, err
 	}
-	if len(st.CutOff) > 0 && g.Directory != "" && !r.AcceptDisruption {
-		return st, &model.ProblemsError{Problems: st.CutOff}
+	if st.Effects != nil && !r.AcceptDisruption && !evidence.Accepts(r.Accept, &st.Effects[0]) {
+		const message = "this grant would stop sites of other workspaces; nothing was granted"
+		return st, &change.Reason{Code: change.CodeConsent, Message: message, Problems: st.CutOff, Effects: st.Effects}
 	}
 	a := s.audit.Entry(p, "", "origin_grant.add", g.Subject())
 	a.Detail = model.AuditDetail(map[string]any{"workspaces": names})

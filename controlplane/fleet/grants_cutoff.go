@@ -1,12 +1,15 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/controlplane/live"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/protocol/problem"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -14,7 +17,23 @@ import (
 )
 
 // codeCutOff marks a published origin or directory that a change of grants closes to its workspace.
-const codeCutOff = "grant_cuts_off"
+const codeCutOff = evidence.CodeGrantCutsOff
+
+// cutOffEffects returns the one effect of a grant that cuts something off, or nil.
+func cutOffEffects(subject string, lost []model.Problem) []evidence.ImpactEffect {
+	if len(lost) == 0 {
+		return nil
+	}
+	var details, users []string
+	for _, p := range lost {
+		details = append(details, p.Zone+": "+p.Object+": "+p.Message)
+		users = append(users, cmp.Or(p.Workspace, "a deleted workspace"))
+	}
+	slices.Sort(details)
+	slices.Sort(users)
+	before := "used by " + strings.Join(slices.Compact(users), ", ")
+	return []evidence.ImpactEffect{evidence.Loss(codeCutOff, subject, subject, before, "closed to them, so their visitors get errors", details...)}
+}
 
 // liveZones reads the published zones and their workspaces.
 type liveZones struct {

@@ -6,9 +6,11 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/controlplane/history"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/syntax/sealedkey"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
@@ -32,7 +34,11 @@ func (r *run) errNotLive(what string) error {
 // CodeNotLive is the code of the problem that an edit changes or removes something which is not live.
 const CodeNotLive = "not_live"
 
-// Operations sets or removes records and whole objects.
+// CodeSeveralRecords is the code of the problem that a removal without contents matches several records.
+const CodeSeveralRecords = "several_records"
+
+// Operations sets or removes records and whole objects. A single removal without contents means the only
+// record of its set.
 type Operations struct {
 	Zone string
 	Ops  []change.OpText
@@ -42,6 +48,11 @@ func (e Operations) apply(ctx context.Context, r *run) error {
 	if err := r.openZone(ctx, e.Zone); err != nil {
 		return err
 	}
+	removesOnlyRecord := len(e.Ops) == 1 && e.Ops[0].Action == change.Remove && e.Ops[0].Type != "" && len(e.Ops[0].Contents) == 0
+	if removesOnlyRecord {
+		e.Ops = slices.Clone(e.Ops)
+		e.Ops[0].Action = change.Delete
+	}
 	ops, err := publish.ParseOpsOf(r.p, r.zone.Row.Name, e.Ops)
 	if err != nil {
 		return err
@@ -50,6 +61,10 @@ func (e Operations) apply(ctx context.Context, r *run) error {
 	edits, err := change.Resolve(ops, items)
 	if err != nil {
 		return err
+	}
+	if removesOnlyRecord && len(edits[0].Before.Records) > 1 {
+		return model.Malformed(r.zone.Row.Name.String(), "", CodeSeveralRecords,
+			"several records match %s; select one by adding its content", edits[0].Item)
 	}
 	for _, edited := range edits {
 		r.stated = append(r.stated, edited.Item)
@@ -73,7 +88,35 @@ func (e Operations) apply(ctx context.Context, r *run) error {
 		r.merging = ops
 	}
 	r.zone.Next, err = items.With(edits)
+	if err != nil {
+		return err
+	}
+	r.losses, err = r.lossesOf(ctx, ops)
 	return err
+}
+
+// lossesOf returns the effects of the operations that replace an object, once they have run.
+func (r *run) lossesOf(ctx context.Context, ops []change.Op) ([]evidence.ImpactEffect, error) {
+	if r.zone.Live == nil {
+		return nil, nil
+	}
+	losses, err := r.Changes.UploadLosses(ctx, r.zone.Row, ops)
+	if err != nil {
+		return nil, err
+	}
+	for _, op := range ops {
+		if op.Item.Kind != kinds.Ruleset.ID || op.Action != change.Set || op.IfValue != nil {
+			continue
+		}
+		phase := zone.Phase(op.Item.Name)
+		file := history.RuleFile{Zone: r.zone.Row, Phase: phase, Rules: r.zone.Next.Rulesets[phase]}
+		ofRules, err := r.History.LiveRuleLosses(ctx, r.p, file, r.zone.Live.Rulesets[phase])
+		if err != nil {
+			return nil, err
+		}
+		losses = append(losses, ofRules...)
+	}
+	return losses, nil
 }
 
 // Settings changes single settings and declared checks.

@@ -22,11 +22,13 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/controlplane/filesync"
+	"github.com/guardyn-edge/guardyn/controlplane/history"
 	"github.com/guardyn-edge/guardyn/controlplane/live"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/controlplane/review"
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/site"
@@ -42,6 +44,7 @@ type Publisher struct {
 	Versions *live.Versions
 	Builder  *build.Builder
 	Changes  *publish.Changes
+	History  *history.ZoneHistory
 }
 
 // Options says how to publish an edit.
@@ -103,6 +106,7 @@ func (s *Publisher) Publish(ctx context.Context, p model.Principal, e Edit, o Op
 	}
 	r.result.Zone, r.result.NewZone = r.zone.Row.Name, r.zone.IsNew
 	r.result.Base = model.Given(o.Base, published.Version)
+	terms.Losses = r.losses
 	content, err := r.content(ctx)
 	switch {
 	case err != nil, content == nil:
@@ -158,6 +162,8 @@ type run struct {
 	merging []change.Op
 	// missing is the error if the edit removes something that neither is live nor waits in the queue.
 	missing error
+	// losses holds what an outdated file or certificate would take from the live zone.
+	losses []evidence.ImpactEffect
 
 	// pauses and resumes mean that the edit only starts or ends a site's maintenance. content sets them.
 	pauses, resumes bool

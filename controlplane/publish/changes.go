@@ -26,17 +26,18 @@ import (
 // Changes lets users make, follow and cancel changes. Operators see all of them, members those of
 // their workspace, and scoped tokens those of their zones.
 type Changes struct {
-	store      QueueStore
-	clock      *model.Clock
-	audit      *access.AuditLog
-	resolver   *access.Resolver
-	workspaces *access.Workspaces
-	state      *live.State
-	waiters    *live.Waiters
-	zones      *edit.Zones
-	presence   *fleet.Presence
-	queue      *Queue
-	evidence   *rollout.Evidence
+	store        QueueStore
+	clock        *model.Clock
+	audit        *access.AuditLog
+	resolver     *access.Resolver
+	workspaces   *access.Workspaces
+	state        *live.State
+	waiters      *live.Waiters
+	zones        *edit.Zones
+	presence     *fleet.Presence
+	certificates *fleet.Certificates
+	queue        *Queue
+	evidence     *rollout.Evidence
 
 	checking sync.Mutex // see refuseEarly
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -33,6 +34,8 @@ type ChangeOptions struct {
 	Input any
 	// ChecksDrafts is that of change.Request.
 	ChecksDrafts bool
+	// Losses holds the effects that the caller has found in the request.
+	Losses []evidence.ImpactEffect
 }
 
 // ChangeSet is a request to run operations on one zone.
@@ -70,6 +73,10 @@ func (s *Changes) Submit(ctx context.Context, p model.Principal, ref string, set
 		return ChangeResult{Ops: ops}, s.zones.RunOps(ctx, p, z, ops, set.DryRun)
 	}
 	if err := set.Check(p); err != nil {
+		return res, err
+	}
+	set.Losses, err = s.UploadLosses(ctx, z, ops)
+	if err != nil {
 		return res, err
 	}
 	c := newChange(s.clock, p, change.KindOps, set.Message, nil)
@@ -131,7 +138,12 @@ func (s *Changes) Send(ctx context.Context, p model.Principal, c *change.Change,
 	c.Method = rollout.EncodeRequest(&rollout.RolloutRequest{Override: o.Override})
 	c.ChecksDrafts = o.ChecksDrafts
 	if o.DryRun {
-		return s.dryRun(ctx, p, c)
+		res, err = s.dryRun(ctx, p, c)
+		res.addLosses(o.Losses)
+		return res, err
+	}
+	if err := s.checkLosses(ctx, p, c, o.Losses); err != nil {
+		return res, err
 	}
 	if o.Input == nil {
 		o.Input = []any{c.Zones, c.Content, c.Consent, c.Accept, c.Message, c.Method, c.Reverts}

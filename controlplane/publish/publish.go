@@ -83,6 +83,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services, r rollo
 	s.Changes = &Changes{
 		store: c.Queue, clock: c.Clock, audit: a.Audit, resolver: a.Resolver, workspaces: a.Workspaces,
 		state: l.State, waiters: l.Waiters, zones: c.Zones, presence: f.Presence, queue: queue, evidence: r.Evidence,
+		certificates: f.Certificates,
 	}
 	s.Updates = &UpdateQueue{s.Changes}
 	s.Admins = access.NewAdmins(c.Admins, a, queue.Wake)

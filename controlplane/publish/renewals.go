@@ -23,15 +23,10 @@ func (s *Changes) classifyUpload(ctx context.Context, c *change.Change) (waiting
 	if err != nil {
 		return nil, err
 	}
-	_, row, err := s.state.ReadLive(ctx)
+	live, err := s.liveZone(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	current, err := s.queue.merger.versions.OpenLive(ctx, row)
-	if err != nil {
-		return nil, err
-	}
-	live := model.ZoneIn(current.Snap, id)
 	c.Renewal = change.IsRenewalOf(live, c)
 	if live != nil && live.TLSHosts[upload.Host].Certificate == upload.Certificate { // only its key can be meant
 		return nil, nil

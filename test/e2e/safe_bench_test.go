@@ -26,7 +26,7 @@ func BenchmarkSafeApply(b *testing.B) {
 		}},
 		{"Rule", func(m *machine, n int) {
 			m.gdn("rules", "set", "example.com", "custom",
-				m.file("rules.yaml", fmt.Sprintf(`rules: [{expression: 'http.path == "/private/%d"', action: block}]`, n)))
+				m.file("rules.yaml", fmt.Sprintf(`rules: [{expression: 'http.path == "/private" && ip.src != ip("192.0.2.%d")', action: block}]`, 1+n%200)))
 		}},
 		{"Origin", func(m *machine, _ int) {
 			m.gdn("site", "add", siteHost, "--origin", startOrigin(m.t), "--no-tls", "--replace")

@@ -136,31 +136,18 @@ func TestNowMarksAnEditThatCanInterruptTraffic(t *testing.T) {
 func TestNowNamesTheRulesThatAFileRemoves(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startQuietWiki(t)
-		f.succeeds("site add hr.example.com --no-tls --now --origin " + f.Origin("hr"))
-		const scanner, office = `block http.path == "/.env"`, `block http.host == "hr.example.com" && ip.src != ip("198.51.100.9")`
-		f.succeeds(f.customRules(scanner))
-		f.consents(f.customRules(scanner, office))
-		f.matches(f.customRules(scanner, `log http.path == "/new"`),
-			"warning: the file removes the rule `block if http.host", "!removes the rule `block if http.path")
-
 		var many []string
-		for i := range 12 {
-			many = append(many, fmt.Sprintf(`log http.path == "/%d"`, i))
+		for i := range 13 {
+			many = append(many, fmt.Sprintf(`block http.path == "/%d"`, i))
 		}
-		f.succeeds(f.customRules(append(many, scanner)...))
-		f.matches(f.customRules(`log http.path == "/new"`), "removes the rule `block if", "also removes 3 more rules")
-		f.succeeds(f.customRules(scanner))
-		f.matches(f.customRules(scanner+` || http.path == "/.git"`), "!removes")
-		f.succeeds(f.customRules(scanner, `log http.path == "/new"`))
+		f.succeeds(f.customRules(many...))
+		stale := f.customRules(`block http.path == "/.env"`)
+		f.succeeds(stale + f.isRefused(stale, `http.path == "/9"`, "3 more rules"))
 
 		// The control plane stores these with other spaces and quotes.
-		loose := f.fileWith("rules: [{action: block, expression: \"http.path=='/.svn'\"}, {action: log, expression: 'http.path==\"/1\"'}]")
-		f.succeeds("rules set example.com custom --now " + loose)
-		f.matches(f.customRules(`block http.path=="/.svn"`), "!removes the rule `block", "removes the rule `log")
-		f.succeeds(f.customRules(scanner, `log http.path == "/new"`))
-
-		disabled := "rules:\n- {action: block, expression: 'http.path == \"/.env\"'}\n- {action: log, enabled: false, expression: 'http.path == \"/new\"'}\n"
-		f.matches("rules set example.com custom --now "+f.fileWith(disabled), "!removes")
+		f.succeeds("rules rm example.com custom --now")
+		f.succeeds("rules set example.com custom --now " + f.fileWith(`rules: [{action: block, expression: "http.path=='/.svn'"}]`))
+		f.succeeds(f.customRules(`block http.path=="/.svn"`, `log http.path == "/new"`))
 	})
 }
 

@@ -118,8 +118,8 @@ func TestNowAndRulesSetNameWhatAColleagueLoses(t *testing.T) {
 		dryRun, _, _ := strings.Cut(w.lineAfter("hint: ", refusal), " shows")
 		wantText(w.t, w.bob.shell(exitGood, dryRun), "hr.example.com", "nothing was changed")
 
-		w.bob.matches(stale, `warning: the file removes the rule .block if http.host == "hr.example.com"`)
-		w.bob.matches(stale, "!warning")
+		w.bob.succeeds(stale + w.bob.isRefused(stale, `http.host == "hr.example.com"`, "nothing was saved"))
+		w.bob.succeeds(stale)
 	})
 }
 

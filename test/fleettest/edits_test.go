@@ -136,7 +136,7 @@ func TestUndoKeepsDescriptionsDisabledRulesAndDrafts(t *testing.T) {
 			return all
 		}
 		save := func(names string) {
-			_, _, err := f.API.PutRuleset(t.Context(), rig.Zone, "custom", client.Ruleset{Rules: rules(names)}, client.WriteOptions{})
+			err := rig.PutCustomRules(t.Context(), f.API, rig.Zone, rules(names))
 			f.Must(nil, err)
 		}
 		save("a B c d E f")

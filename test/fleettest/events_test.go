@@ -27,7 +27,7 @@ func (f fleet) blockPaths(c *client.Client, name string, paths ...string) {
 		rules = append(rules, zone.Rule{Description: "deny " + path, Expression: fmt.Sprintf("http.path == %q", path), Action: zone.ActionBlock})
 	}
 	f.Must(c.ImportZone(f.t.Context(), name, strings.NewReader("www 300 A 192.0.2.1 ; proxied\n"), client.ImportOptions{Replace: true, YesDelete: true}))
-	_, _, err := c.PutRuleset(f.t.Context(), name, "custom", client.Ruleset{Rules: rules}, client.WriteOptions{})
+	err := rig.PutCustomRules(f.t.Context(), c, name, rules)
 	f.Must(nil, err)
 }
 

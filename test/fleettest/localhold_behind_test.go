@@ -130,7 +130,7 @@ func TestPublishersLearnWhatHeldNodesServe(t *testing.T) {
 		owner.matches("record add t0.example a TXT text --publish --wait", "live on 2 nodes", "serves v5 without the edits of v4")
 
 		repair := client.Ruleset{Rules: []zone.Rule{{Expression: narrowedRule, Action: zone.ActionBlock}}}
-		_, _, err := tenants[0].admin.PutRuleset(t.Context(), tenants[0].zone, "custom", repair, client.WriteOptions{})
+		err := rig.PutCustomRules(t.Context(), tenants[0].admin, tenants[0].zone, repair.Rules)
 		f.Must(nil, err)
 		f.gdn(exitGood, "apply", "--direct", "--accept-disruption")
 		owner.rejects(strings.Fields("record add t0.example b TXT text --publish --wait"), "waits on a hold", "gdn node release")

@@ -42,8 +42,8 @@ func TestNowAsksOnlyAboutANewRuleThatCannotMatch(t *testing.T) {
 		wantText(t, f.agrees(1, strings.Fields(set(useless))...), "can never match")
 		f.matches(set(useless+", "+ban), "!can never match")
 		f.matches(set(ban+", "+useless), "!can never match")
-		f.matches(set(`{expression: "true", action: log, enabled: false}, `+useless), "!can never match")
+		f.matches(set(`{expression: "true", action: log, enabled: false}, `+useless+", "+ban), "!can never match")
 		f.matches("record add example.com note TXT 1 --now", "!can never match")
-		f.matches(set(useless+`, {expression: 'http.path.startsWith("admin")', action: log}`), "rule 2 of custom", "!rule 1 of custom")
+		f.matches(set(useless+`, {expression: 'http.path.startsWith("admin")', action: log}, `+ban), "rule 2 of custom", "!rule 1 of custom")
 	})
 }

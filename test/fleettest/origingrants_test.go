@@ -70,7 +70,7 @@ func (f *grantFleet) putPool(c *client.Client, name string, p zone.Pool) {
 }
 
 func (f *grantFleet) grant(workspaces ...string) {
-	f.Must(f.API.GrantOrigins(f.t.Context(), client.NewOriginGrant{Range: "127.0.0.0/24", Workspaces: workspaces}))
+	f.Must(f.API.GrantOrigins(f.t.Context(), client.NewOriginGrant{Range: "127.0.0.0/24", Workspaces: workspaces, AcceptDisruption: true}))
 	time.Sleep(2 * time.Second)
 }
 

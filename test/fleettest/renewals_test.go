@@ -131,8 +131,21 @@ func TestOtherUploadsAreRolledBack(t *testing.T) {
 func TestStaleHookDoesNotReplaceANewerCertificate(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startUploadFleet(t)
+		stale, _, err := f.API.TLSHost(t.Context(), rig.Zone, "www")
+		f.Must(stale, err)
 		renewed := f.renew(60)
-		accept := f.isRefused(f.first.publish(), "already has a newer certificate")
+		accept := f.isRefused(f.first.publish(), "a newer certificate")
+		f.isRefused(f.first.save()+" --now", idIn(accept))
+		f.isRefused(f.first.publish()+" --json", "older_certificate", idIn(accept))
+		f.succeeds("change freeze")
+		f.isRefused(f.first.publish(), idIn(accept))
+		f.succeeds("change resume")
+
+		// The API needs no dry run for the same verdict.
+		value := fmt.Sprintf(`{"certificate":%q,"sealed_key":%q}`, stale.Certificate, stale.SealedKey)
+		body := `{"operations":[{"op":"set","kind":"tls_host","name":"www","value":` + value + `}]}`
+		f.bareRequest("POST /v1/zones/example.com/changes "+body, http.StatusConflict, "older_certificate", idIn(accept))
+
 		f.presents(renewed)
 		f.succeeds(f.first.publish() + accept)
 		f.presents(f.first)

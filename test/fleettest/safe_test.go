@@ -65,7 +65,7 @@ func (f fleet) block(expressions ...string) {
 	for _, e := range expressions {
 		rules = append(rules, zone.Rule{Expression: e, Action: zone.ActionBlock})
 	}
-	_, _, err := f.API.PutRuleset(f.t.Context(), rig.Zone, "custom", client.Ruleset{Rules: rules}, client.WriteOptions{})
+	err := rig.PutCustomRules(f.t.Context(), f.API, rig.Zone, rules)
 	f.Must(nil, err)
 }
 

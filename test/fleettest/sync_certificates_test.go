@@ -100,7 +100,7 @@ func TestHookLeavesAManagedHostManaged(t *testing.T) {
 		f.presents(renewed)
 		f.matches("tls show example.com", "managed")
 		f.wantNoDraft()
-		f.isRefused(f.first.publish(), "already has a newer certificate", "a certificate valid until")
+		f.isRefused(f.first.publish(), "a newer certificate", "a certificate valid until")
 		f.presents(renewed)
 
 		f.succeeds(renewed.publish() + " --force")
@@ -131,7 +131,7 @@ func TestHookNeedsConsentAfterTheFirstIssue(t *testing.T) {
 		f.Must(store.Save(ctx, "test", certstate.Change{Host: issued}))
 
 		renewed := f.issue(60, "www.example.com")
-		accept := f.isRefused(renewed.publish(), "has a managed certificate")
+		accept := f.isRefused(renewed.publish(), "a managed certificate", "without automatic renewal")
 		f.matches("tls show example.com", "managed")
 		f.succeeds(renewed.publish() + accept)
 		f.presents(renewed)
@@ -143,7 +143,7 @@ func TestHookDoesNotPublishADraftThatMakesItsHostManaged(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startUploadFleet(t)
 		f.succeeds("tls add example.com www --managed")
-		f.isRefused(f.issue(60, "www.example.com").publish())
+		f.ownToken("edit", "publish").isRefused(f.issue(60, "www.example.com").publish())
 		f.presents(f.first)
 		f.matches("tls status", "no managed certificate is published")
 	})

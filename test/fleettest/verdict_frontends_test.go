@@ -86,6 +86,9 @@ func onTerminal(v *verdictFleet, e verdictEdit) func([]string) outcome {
 }
 
 func withJSON(v *verdictFleet, e verdictEdit) func([]string) outcome {
+	if e.lacksJSON {
+		return nil
+	}
 	return func(accept []string) outcome {
 		isDone, _, stderr := v.run(e.commandLine()+" --json"+acceptFlagsOf(accept), cli.Env{})
 		got := outcome{isDone: isDone, text: stderr}

@@ -42,6 +42,8 @@ type verdictEdit struct {
 	resource string
 	// besideDraft means that a colleague has saved another edit, so this one can only be published alone.
 	besideDraft bool
+	// lacksJSON means that the command has no --json.
+	lacksJSON bool
 
 	// A stranger who requests url gets the status before after a refusal, and after once the edit is live.
 	url           string

@@ -23,7 +23,7 @@ const (
 )
 
 func (s *site) putRules(rules ...zone.Rule) {
-	_, _, err := s.API.PutRuleset(s.visitor.t.Context(), rig.Zone, "custom", client.Ruleset{Rules: rules}, client.WriteOptions{})
+	err := rig.PutCustomRules(s.visitor.t.Context(), s.API, rig.Zone, rules)
 	check(err)
 }
 

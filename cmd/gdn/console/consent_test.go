@@ -73,7 +73,7 @@ func (s *site) block(expressions ...string) {
 	for _, e := range expressions {
 		rules = append(rules, zone.Rule{Expression: e, Action: zone.ActionBlock})
 	}
-	_, _, err := s.API.PutRuleset(s.visitor.t.Context(), rig.Zone, "custom", client.Ruleset{Rules: rules}, client.WriteOptions{})
+	err := rig.PutCustomRules(s.visitor.t.Context(), s.API, rig.Zone, rules)
 	check(err)
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/test/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -13,7 +14,7 @@ func (p *plane) putBlock(name, description, expression string) {
 		{Description: "Switched off", Expression: "true", Action: zone.ActionBlock, Enabled: new(false)},
 		{Description: description, Expression: expression, Action: zone.ActionBlock},
 	}
-	_, _, err := p.client.PutRuleset(p.t.Context(), name, "custom", client.Ruleset{Rules: rules}, client.WriteOptions{})
+	err := rig.PutCustomRules(p.t.Context(), p.client, name, rules)
 	check(err)
 }
 

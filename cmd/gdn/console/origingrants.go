@@ -1,12 +1,14 @@
 package console
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/console/form"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
+	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/protocol/origingrant"
 )
 
@@ -21,15 +23,10 @@ func listOriginGrants(r *request) error {
 		return err
 	}
 	if r.submit(f, func() error {
-		trial := in
-		trial.DryRun = !in.AcceptDisruption
-		predicted, err := r.api.GrantOrigins(r.ctx, trial)
-		switch {
-		case err != nil, !trial.DryRun:
-		case len(predicted.CutOff) > 0:
-			f.Reject("accept_disruption", cutOffError(predicted.CutOff))
-		default:
-			_, err = r.api.GrantOrigins(r.ctx, in)
+		_, err := r.api.GrantOrigins(r.ctx, in)
+		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == change.CodeConsent {
+			f.Reject("accept_disruption", cutOffError(refusal.Errors))
+			return nil
 		}
 		return placeError(f, err, map[string]string{"range_invalid": "range", "not_found": "workspaces"})
 	}) {

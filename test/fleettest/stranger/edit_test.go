@@ -112,9 +112,13 @@ func (w *world) editTimeout(z *tenant) bool {
 
 func (w *world) discard(z *tenant) bool {
 	z.stale = true
-	as, args := w.editor(z), []string{"discard", z.zone}
+	return w.runWithConsent(w.editor(z), "discard", z.zone)
+}
+
+// runWithConsent runs a command that publishes nothing, and accepts what it drops.
+func (w *world) runWithConsent(as person, args ...string) bool {
 	r := w.run(as, args...)
-	if consent := acceptFlag.FindAllString(r.output, -1); !r.ok && consent != nil { // to dropping a colleague's edits
+	if consent := acceptFlag.FindAllString(r.output, -1); !r.ok && consent != nil {
 		r = w.run(as, append(args, consent...)...)
 	}
 	return r.ok
@@ -135,7 +139,7 @@ func (w *world) save(z *tenant, edits ...edit) bool {
 		} else {
 			command = w.objectCommand(z, next, e.kind)
 		}
-		if !w.run(w.editor(z), command...).ok {
+		if !w.runWithConsent(w.editor(z), command...) {
 			return false
 		}
 		z.saved = next

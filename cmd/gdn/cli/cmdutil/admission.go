@@ -22,7 +22,7 @@ func needsAdmission(cmd *cobra.Command) bool {
 		return on
 	}
 	switch strings.TrimPrefix(cmd.CommandPath(), "gdn ") {
-	case "apply", "sync", "discard", "zone delete":
+	case "apply", "sync", "discard", "zone delete", "rules set", "origin-grant add":
 		return true
 	case "zone import":
 		return isOn("replace")

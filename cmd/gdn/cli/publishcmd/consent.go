@@ -84,33 +84,23 @@ func unaccepted(effects []client.ImpactEffect, accepted []string) []client.Impac
 	return slices.DeleteFunc(slices.Clone(effects), func(e client.ImpactEffect) bool { return evidence.Accepts(accepted, &e) })
 }
 
-// A doubt is a question for a person at a terminal. A script continues without it.
-type doubt struct {
-	fact, question string
-	declined       error
-}
-
-// consentTo asks one question about the needed effects that accepted lacks, and about the doubts. It
-// returns accepted with those effects, or an error that lists them all. The control plane checks the
-// same again.
-func (a *Publisher) consentTo(ctx context.Context, operation string, needed []client.ImpactEffect, accepted []string, doubts ...doubt) ([]string, error) {
+// consentTo asks one question about the needed effects that accepted lacks. It returns accepted with those
+// effects, or an error that lists them all. The control plane checks the same again.
+func (a *Publisher) consentTo(ctx context.Context, operation string, needed []client.ImpactEffect, accepted []string) ([]string, error) {
 	if err := directoryRefusal(needed); err != nil {
 		return nil, err
 	}
 	missing := unaccepted(needed, accepted)
-	if len(missing) == 0 && (len(doubts) == 0 || !a.Interactive()) {
+	if len(missing) == 0 {
 		return accepted, nil
 	}
-	if a.Prompter(ctx)(questionAbout(missing, doubts)) {
+	if a.Prompter(ctx)(questionAbout(missing)) {
 		// If a trial finds more, its hint must include this answer.
 		a.ImpliedArgs = append(a.ImpliedArgs, acceptFlags(missing)...)
 		for _, e := range missing {
 			accepted = append(accepted, e.Accept)
 		}
 		return accepted, nil
-	}
-	if len(missing) == 0 {
-		return nil, doubts[0].declined
 	}
 	stop := stoppedBy(consentRefusal(operation, needed, missing, accepted), missing)
 	stop.declined = a.Interactive()
@@ -119,38 +109,20 @@ func (a *Publisher) consentTo(ctx context.Context, operation string, needed []cl
 }
 
 // ConsentInstead is like consentTo for effects that nothing has printed yet. Its error wraps refusal.
-func (a *Publisher) ConsentInstead(ctx context.Context, refusal error, needed []client.ImpactEffect, accepted []string, doubts ...doubt) ([]string, error) {
-	accepted, err := a.consentTo(ctx, a.Command.Name(), needed, accepted, doubts...)
+func (a *Publisher) ConsentInstead(ctx context.Context, refusal error, needed []client.ImpactEffect, accepted []string) ([]string, error) {
+	accepted, err := a.consentTo(ctx, a.Command.Name(), needed, accepted)
 	if stop, ok := errors.AsType[*EffectsError](err); ok {
 		stop.error, stop.shown = refusal, stop.declined
 	}
 	return accepted, err
 }
 
-func questionAbout(effects []client.ImpactEffect, doubts []doubt) string {
-	text := "\n"
-	for _, d := range doubts {
-		text += d.fact + "\n"
-	}
-	text += effectLines(effects)
-	switch {
-	case len(doubts) == 1 && len(effects) == 0:
-		return text + doubts[0].question
-	case len(doubts) > 0:
-		return text + "Is all of this intended?"
-	case len(effects) == 1:
+func questionAbout(effects []client.ImpactEffect) string {
+	text := "\n" + effectLines(effects)
+	if len(effects) == 1 {
 		return text + "Is this effect intended?"
 	}
 	return text + "Are these effects intended?"
-}
-
-// RemovalEffect describes a loss that needs consent whatever the traffic. Its ID covers the details, so
-// consent to one loss accepts no other.
-func RemovalEffect(zoneName, before, after string, details ...string) client.ImpactEffect {
-	id := evidence.EffectID(slices.Concat([]string{evidence.KindRemoval, zoneName, after}, details)...)
-	return client.ImpactEffect{
-		ID: id, Accept: id, Kind: evidence.KindRemoval, Zone: zoneName, Name: zoneName, Before: before, After: after, Harmful: true,
-	}
 }
 
 // directoryRefusal is like consentRefusal for a directory that a node cannot serve. It returns nil if

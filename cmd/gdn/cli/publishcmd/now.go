@@ -16,7 +16,6 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/result"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
-	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
 	"github.com/guardyn-edge/guardyn/zone/lint"
 )
@@ -74,10 +73,6 @@ func (a *Publisher) CheckNow(cmd *cobra.Command) error {
 type nowEdit struct {
 	*changeWait
 	edit client.Edit
-	// Vet, if set, can refuse the plan before anything is printed.
-	Vet func(*client.Plan) error
-	// Losses, if set, describes what the edit removes from an object.
-	Losses func(plan.ObjectChange) []string
 	// result is that of the dry run. It gains the change once there is one.
 	result client.EditResult
 }
@@ -101,21 +96,15 @@ func OperationEdit(zoneName string, op client.Operation) client.Edit {
 
 // SetNow publishes a whole object. value has the form of the kind's API routes.
 func (a *Publisher) SetNow(ctx context.Context, c *client.Client, zoneName string, k *kinds.Kind, name string, value any, f ChangeFlags) error {
-	edit, err := SetEdit(zoneName, k, name, value)
-	if err != nil {
-		return err
-	}
-	return a.PublishNow(ctx, c, edit, f)
-}
-
-// SetEdit returns the edit that SetNow publishes.
-func SetEdit(zoneName string, k *kinds.Kind, name string, value any) (client.Edit, error) {
 	if ruleset, isWrapped := value.(client.Ruleset); isWrapped {
 		value = ruleset.Rules
 	}
 	body, err := json.Marshal(value, json.Deterministic(true))
+	if err != nil {
+		return err
+	}
 	op := client.Operation{Op: string(change.Set), Kind: k.ID, Name: name, Value: body}
-	return OperationEdit(zoneName, op), err
+	return a.PublishNow(ctx, c, OperationEdit(zoneName, op), f)
 }
 
 func (n *nowEdit) Run(ctx context.Context) error {
@@ -160,11 +149,6 @@ func (n *nowEdit) preview(ctx context.Context) error {
 	if result.Refusal != nil || result.Plan == nil {
 		return refusalError(result.Refusal)
 	}
-	if n.Vet != nil {
-		if err := n.Vet(result.Plan); err != nil {
-			return err
-		}
-	}
 	if len(result.Plan.Zones) == 0 { // it edits only descriptions, or follows a waiting change
 		return nil
 	}
@@ -174,7 +158,6 @@ func (n *nowEdit) preview(ctx context.Context) error {
 	}
 	n.a.warningsShown = true
 	n.warnOfSite()
-	n.warnOfLosses()
 	n.a.warnOfUnprovedNames(result.Plan)
 	return nil
 }
@@ -193,26 +176,9 @@ func (n *nowEdit) warnOfSite() {
 	}
 }
 
-// warnOfLosses prints the Losses of the edited object. A token that may not read gets none.
-func (n *nowEdit) warnOfLosses() {
-	if n.Losses == nil || n.a.JSON {
-		return
-	}
-	for _, object := range n.result.Plan.Zones[0].Objects {
-		for _, loss := range n.Losses(object) {
-			n.a.Notef("warning: %s\n", loss)
-		}
-	}
-}
-
 // checkBeforeDiscard returns what would stop the previewed edit once a conflicting draft is gone. A discard
 // cannot be undone, so that comes first.
 func (n *nowEdit) checkBeforeDiscard(ctx context.Context) error {
-	if n.Vet != nil {
-		if err := n.Vet(n.result.Plan); err != nil {
-			return err
-		}
-	}
 	err := n.consent(ctx)
 	if stop, ok := errors.AsType[*EffectsError](err); ok {
 		stop.shown = stop.declined // no plan was printed

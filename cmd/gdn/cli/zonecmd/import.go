@@ -140,6 +140,9 @@ func (a *Commands) confirmImport(ctx context.Context, c *client.Client, name str
 func (a *Commands) confirmRemoval(ctx context.Context, name string, src *zoneimport.Source, r *client.ImportReport) error {
 	fmt.Fprint(a.Stderr, importEdits(name, r))
 	a.printFindings(src, r)
+	for _, e := range r.Effects {
+		a.Notef("! %s: %s, ID %s\n", e.Name, e.Change(), e.Accept)
+	}
 	a.Notef("Remove %d of the %s of %s? [y/N] ", r.Removed, cmdutil.Count(r.Removed+r.Updated+r.Unchanged, "record"), name)
 	declined := cmdutil.Hint(errors.New("the removal was not confirmed; nothing was imported"), "check that the file is complete, or omit --replace")
 	return a.AwaitYes(ctx, declined)

@@ -16,7 +16,7 @@ func (a *Commands) RulesCommand() *cobra.Command {
 	size := func(r client.Ruleset) string { return kinds.Ruleset.Describe(r.Rules) }
 	cmd := objectCommand(a, objects[client.Ruleset, client.Ruleset]{
 		verb: "rules", short: "Manage the ruleset of each request phase", kind: kinds.Ruleset.Kind,
-		size: size, summary: size, check: requireRules, notes: matchNotes, losses: removedSavedRules, liveLosses: removedLiveRules,
+		size: size, summary: size, check: requireRules, notes: matchNotes, savesWithConsent: true,
 		warnings: func(r client.Ruleset) []client.Problem { return r.Warnings },
 	})
 	cmd.AddCommand(a.rulesTestCommand())

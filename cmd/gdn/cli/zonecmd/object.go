@@ -11,7 +11,6 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/controlplane/change"
-	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
@@ -30,10 +29,8 @@ type objects[T, S any] struct {
 	check func(T) error
 	// warnings, if set, returns the warnings in the response to a save.
 	warnings func(T) []client.Problem
-	// losses, if set, describes the parts of a saved object that its replacement lacks.
-	losses func(was, now T) []string
-	// liveLosses is like losses for --now. It also receives the file.
-	liveLosses func(c plan.ObjectChange, file T) []string
+	// savesWithConsent means that --accept also applies without --now.
+	savesWithConsent bool
 	// size describes an object briefly, as in "3 items". summary does the same for a listing entry.
 	size    func(T) string
 	summary func(S) string
@@ -94,20 +91,19 @@ func objectCommand[T, S any](a *Commands, k objects[T, S]) *cobra.Command {
 				}
 			}
 			if a.Now {
-				return k.setNow(cmd.Context(), a, c, args, v, f)
+				return a.SetNow(cmd.Context(), c, args[0], k.kind, args[1], v, f)
 			}
-			var was *T
-			if k.losses != nil {
-				was, _, _ = k.on(c).Get(cmd.Context(), args[0], args[1]) // it may be absent, or the token may only write
-			}
-			now, _, err := k.on(c).Put(cmd.Context(), args[0], args[1], v, client.WriteOptions{})
-			if err != nil {
+			var now *T
+			save := func(accepted []string) (err error) {
+				var o client.WriteOptions
+				if len(accepted) > 0 {
+					o.Accept = &accepted
+				}
+				now, _, err = k.on(c).Put(cmd.Context(), args[0], args[1], v, o)
 				return err
 			}
-			if was != nil && !a.JSON {
-				for _, loss := range k.losses(*was, *now) {
-					a.Notef("warning: %s\n", loss)
-				}
+			if err := a.SendWithConsent(cmd.Context(), f.Accept, save, nil); err != nil {
+				return err
 			}
 			if k.warnings != nil {
 				for _, w := range k.warnings(*now) {
@@ -155,21 +151,13 @@ func objectCommand[T, S any](a *Commands, k objects[T, S]) *cobra.Command {
 		},
 	}
 	f.AddNow(a.Publisher, set)
+	if k.savesWithConsent {
+		set.PreRunE = func(cmd *cobra.Command, _ []string) error {
+			return publishcmd.NeedPublish(cmd, a.Now, "message", "override", "timeout")
+		}
+	}
 	f.AddNow(a.Publisher, remove)
 	return cmdutil.Group(k.verb, k.short, set, list, show, remove)
-}
-
-// setNow publishes v as the object args[1] of the zone args[0].
-func (k objects[T, S]) setNow(ctx context.Context, a *Commands, c *client.Client, args []string, v T, f publishcmd.ChangeFlags) error {
-	edit, err := publishcmd.SetEdit(args[0], k.kind, args[1], v)
-	if err != nil {
-		return err
-	}
-	n := a.NewNowEdit(c, edit, f)
-	if k.liveLosses != nil {
-		n.Losses = func(c plan.ObjectChange) []string { return k.liveLosses(c, v) }
-	}
-	return n.Run(ctx)
 }
 
 // print lists the objects of the zone args[0], or prints the one named args[1].

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
+	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/protocol/remedy"
@@ -51,26 +52,18 @@ func (a *Commands) OriginGrantCommand() *cobra.Command {
 
 func (a *Commands) originGrantAddCommand() *cobra.Command {
 	var g client.NewOriginGrant
-	var accepted []string
 	cmd := a.APICommand("add RANGE WORKSPACE...", "Grant a private range, a directory or a socket to workspaces, and close it to all others", 2,
 		func(ctx context.Context, c *client.Client, args []string) error {
 			g.Range, g.Workspaces = args[0], args[1:]
-			named, err := a.consentToGrant(ctx, c, &g, accepted)
-			if err != nil {
-				return err
-			}
 			existing, err := c.OriginGrants(ctx)
 			if err != nil {
 				return err
 			}
-			all, err := c.GrantOrigins(ctx, g)
+			all, err := a.grantWithConsent(ctx, c, g)
 			if err != nil {
 				return err
 			}
 			a.warnOfGrants(all)
-			if !named {
-				a.warnOfCutOff(all.CutOff)
-			}
 			for _, note := range describe.GrantNotes(g, existing) {
 				a.Notef("%s\n", safetext.Terminal(note))
 			}
@@ -87,42 +80,41 @@ The command names the published sites and pools of other workspaces that lose ac
 terminal. Without a terminal, it refuses such a grant until --accept names that effect.`
 	cmd.Args = cmdutil.Args(2, 1+origingrant.MaxGrants)
 	cmd.Flags().BoolVar(&g.AcceptDisruption, "accept-disruption", false, "grant it even if other workspaces lose access")
-	publishcmd.AcceptFlag(cmd, &accepted, publishcmd.AcceptHelp)
+	publishcmd.AcceptFlag(cmd, &g.Accept, publishcmd.AcceptHelp)
 	cmd.Flags().BoolVar(&g.DryRun, "dry-run", false, "name what would lose access, without granting anything")
 	return cmd
 }
 
-// consentToGrant returns an error unless g stops nothing, or has consent. It reports whether it has
-// named what loses access.
-func (a *Commands) consentToGrant(ctx context.Context, c *client.Client, g *client.NewOriginGrant, accepted []string) (named bool, _ error) {
-	if g.AcceptDisruption || g.DryRun {
-		return false, nil
+// grantWithConsent sends g, and names what loses access. If that lacks consent, a terminal asks.
+func (a *Commands) grantWithConsent(ctx context.Context, c *client.Client, g client.NewOriginGrant) (*client.OriginGrants, error) {
+	all, err := c.GrantOrigins(ctx, g)
+	if err == nil {
+		a.warnOfCutOff(all.CutOff)
 	}
-	// The real request reports any error.
-	predicted, _ := c.GrantOrigins(ctx, client.NewOriginGrant{Range: g.Range, Workspaces: g.Workspaces, DryRun: true})
-	if predicted == nil || len(predicted.CutOff) == 0 {
-		return false, nil
+	refusal := cmdutil.RefusalOf(err)
+	if refusal.Code != change.CodeConsent {
+		return all, err
 	}
-	a.warnOfCutOff(predicted.CutOff)
-	var losses, users []string
-	for _, p := range predicted.CutOff {
-		losses = append(losses, p.String())
+
+	a.warnOfCutOff(refusal.Errors)
+	var users []string
+	for _, p := range refusal.Errors {
 		if p.Workspace != "" && !slices.Contains(users, p.Workspace) {
 			users = append(users, p.Workspace)
 		}
 	}
-	slices.Sort(losses)
-	effect := publishcmd.RemovalEffect(g.Range, "used by "+cmdutil.Join(users), "closed to them, so their visitors get errors", losses...)
-	refusal := errors.New("this grant would stop sites of other workspaces; nothing was granted")
-	_, err := a.ConsentInstead(ctx, refusal, []client.ImpactEffect{effect}, accepted)
+	refusal.Errors = nil // they are printed
+	g.Accept, err = a.ConsentInstead(ctx, refusal, refusal.Effects, g.Accept)
 	if stop, ok := errors.AsType[*publishcmd.EffectsError](err); ok {
 		stop.Repair = remedy.ShareGrant.Run(a.CommandWith(users, nil))
 		if origingrant.IsDirectory(g.Range) { // sharing it would let them serve each other's files
 			stop.Repair = "grant a directory that only this workspace uses"
 		}
 	}
-	g.AcceptDisruption = err == nil
-	return true, err
+	if err != nil {
+		return nil, err
+	}
+	return c.GrantOrigins(ctx, g)
 }
 
 func (a *Commands) warnOfCutOff(lost []client.Problem) {

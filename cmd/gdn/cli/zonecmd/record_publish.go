@@ -3,11 +3,8 @@ package zonecmd
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 
-	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -74,7 +71,8 @@ func (a *Commands) publishRecords(ctx context.Context, c *client.Client, zoneNam
 // publishRemoval publishes the removal of the record that has the ID, or else matches what.
 func (a *Commands) publishRemoval(ctx context.Context, c *client.Client, zoneName, id string, what []string, f publishcmd.ChangeFlags) error {
 	if a.Now && id == "" {
-		return a.removeRecordNow(ctx, c, zoneName, what, f)
+		op := client.Operation{Op: string(change.Remove), Name: what[0], Type: what[1], Contents: what[2:]}
+		return a.PublishNow(ctx, c, publishcmd.OperationEdit(zoneName, op), f)
 	}
 	// The record may be in a change that is not saved yet. Otherwise a missing one is a mistake.
 	open, err := c.Changes(ctx, client.ChangeOptions{Zone: zoneName, Open: true})
@@ -87,25 +85,4 @@ func (a *Commands) publishRemoval(ctx context.Context, c *client.Client, zoneNam
 		what = []string{r.Name + ".", r.Type, r.Content}
 	}
 	return a.publishRecords(ctx, c, zoneName, client.Operation{Op: "remove", Name: what[0], Type: what[1], Contents: what[2:]}, f)
-}
-
-// removeRecordNow removes the live record that matches what. The saved records may differ.
-func (a *Commands) removeRecordNow(ctx context.Context, c *client.Client, zoneName string, what []string, f publishcmd.ChangeFlags) error {
-	op := client.Operation{Op: string(change.Remove), Name: what[0], Type: what[1], Contents: what[2:]}
-	if len(op.Contents) > 0 {
-		return a.PublishNow(ctx, c, publishcmd.OperationEdit(zoneName, op), f)
-	}
-	op.Op = string(change.Delete)
-	n := a.NewNowEdit(c, publishcmd.OperationEdit(zoneName, op), f)
-	n.Vet = func(p *client.Plan) error {
-		for _, z := range p.Zones {
-			var removed []struct{}
-			if len(z.Objects) != 1 || json.Unmarshal(z.Objects[0].Before, &removed) != nil || len(removed) != 1 {
-				several := fmt.Errorf("%s has several records matching %s; nothing was removed", zoneName, strings.Join(what, " "))
-				return cmdutil.Hint(several, "select one by adding its content; gdn record list %s shows them", zoneName)
-			}
-		}
-		return nil
-	}
-	return n.Run(ctx)
 }

@@ -73,17 +73,17 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 				return err
 			}
 			saved, _, err := c.TLSHost(cmd.Context(), args[0], args[1])
-			guardsManaged := err == nil && saved.Managed && !force
+			isManaged := err == nil && saved.Managed
+			guardsManaged := isManaged && !force
 			hasFallback := guardsManaged && saved.Certificate != ""
 			isFallback := hasFallback && sameCertificate(*saved, host)
-			var isIssued bool
-			if guardsManaged && f.publish && !isFallback {
-				isIssued, err = hasIssuedCertificate(cmd.Context(), c, args[0], name)
+			if hasFallback && f.publish && !isFallback {
+				isIssued, err := hasIssuedCertificate(cmd.Context(), c, args[0], name)
 				if err != nil {
 					return err
 				}
 				// Until the first issue, nodes serve the fallback, and only an upload can renew it.
-				isFallback = hasFallback && !isIssued
+				isFallback = !isIssued
 			}
 			// A hook must not publish a colleague's draft that makes the host managed.
 			if isFallback && (!f.publish || isPublished(cmd.Context(), c, args[0], args[1], *saved)) {
@@ -96,17 +96,11 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 			// With --json, the result is always a change, which says if it had no effect.
 			maySkip := f.publish && isSaved && !a.JSON
 			isServed := maySkip && nodesServe(cmd.Context(), c, args[0], args[1], host)
-			// The first upload for a host that has no certificate yet needs no consent.
-			hasCertificate := hasFallback || isIssued
-			mayEndManaged := hasCertificate && !host.Managed
-			if f.publish && !isServed && mayEndManaged {
-				f.Accept, err = a.consentToUnmanage(cmd.Context(), name, *saved, host, f.ChangeFlags)
-				if err != nil {
-					return err
-				}
+			if f.publish && force && isManaged && !f.AcceptDisruption {
+				f.Accept = append(f.Accept, consentToUnmanage(cmd.Context(), c, args[0], args[1], host)...)
 			}
 			if f.publish && !isServed {
-				return a.publishUpload(cmd.Context(), c, args[0], args[1], host, saved, f.ChangeFlags)
+				return a.publishUpload(cmd.Context(), c, args[0], args[1], host, f.ChangeFlags)
 			}
 			a.noteFallback(name, host)
 			if isSaved {

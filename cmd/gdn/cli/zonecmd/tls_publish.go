@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/controlplane/change"
-	"github.com/guardyn-edge/guardyn/internal/text/certfile"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
@@ -28,19 +28,9 @@ func tlsOperation(host string, h zone.TLSHost) (client.Operation, error) {
 	return client.Operation{Op: "set", Kind: kinds.TLSHost.ID, Name: host, Value: value}, err
 }
 
-// publishUpload publishes the certificate next in place of saved, which may be nil.
-func (a *Commands) publishUpload(ctx context.Context, c *client.Client, zoneName, host string, next zone.TLSHost, saved *zone.TLSHost, f publishcmd.ChangeFlags) (err error) {
+// publishUpload publishes the certificate next.
+func (a *Commands) publishUpload(ctx context.Context, c *client.Client, zoneName, host string, next zone.TLSHost, f publishcmd.ChangeFlags) error {
 	name := Absolute(zoneName, host)
-	// A hook with stale files must not replace what someone has uploaded since.
-	isStale := saved != nil && isOlderUpload(next, *saved)
-	if isStale && !f.AcceptDisruption && isPublished(ctx, c, zoneName, host, *saved) {
-		effect := publishcmd.RemovalEffect(name, uploadEnd(*saved), uploadEnd(next), saved.Certificate, next.Certificate)
-		refusal := fmt.Errorf("%s already has a newer certificate; nothing was published", name)
-		f.Accept, err = a.ConsentInstead(ctx, refusal, []client.ImpactEffect{effect}, f.Accept)
-		if err != nil {
-			return err
-		}
-	}
 	a.noteFallback(name, next)
 	if !a.JSON {
 		a.Printf("%s: uploading %s\n", name, uploadEnd(next))
@@ -65,37 +55,38 @@ func hasIssuedCertificate(ctx context.Context, c *client.Client, zoneName, host 
 	return slices.ContainsFunc(managed, isIssued), nil
 }
 
-// consentToUnmanage keeps a forgotten hook from ending the automatic renewals of a managed host. It
-// returns the accepted effects.
-func (a *Commands) consentToUnmanage(ctx context.Context, host string, saved, next zone.TLSHost, f publishcmd.ChangeFlags) ([]string, error) {
-	if f.AcceptDisruption {
-		return f.Accept, nil
+// consentToUnmanage returns the values that accept the end of a host's automatic renewals, as --force does.
+func consentToUnmanage(ctx context.Context, c *client.Client, zoneName, host string, next zone.TLSHost) (accept []string) {
+	p := planOfUpload(ctx, c, zoneName, host, next)
+	if p == nil || p.Impact == nil {
+		return nil
 	}
-	effect := publishcmd.RemovalEffect(host, certificateEnd(saved), certificateEnd(next)+", without automatic renewal", next.Certificate)
-	refusal := fmt.Errorf("%s has a managed certificate, so it needs no hook; nothing was published", host)
-	return a.ConsentInstead(ctx, refusal, []client.ImpactEffect{effect}, f.Accept)
-}
-
-// isOlderUpload reports whether next expires before current. That does not count if it was issued later,
-// as when a CA shortens its lifetimes.
-func isOlderUpload(next, current zone.TLSHost) bool {
-	offered, _ := certfile.Certificates([]byte(next.Certificate))
-	served, _ := certfile.Certificates([]byte(current.Certificate))
-	endsManagement := current.Managed && !next.Managed // that has a consent of its own
-	if endsManagement || len(offered) == 0 || len(served) == 0 {
-		return false
+	for _, e := range p.Impact.Effects {
+		if e.Code == evidence.CodeEndsManagement {
+			accept = append(accept, e.Accept)
+		}
 	}
-	return offered[0].NotAfter.Before(served[0].NotAfter) && !offered[0].NotBefore.After(served[0].NotBefore)
+	return accept
 }
 
 // isPublished reports whether the live zone is known to have h.
 func isPublished(ctx context.Context, c *client.Client, zoneName, host string, h zone.TLSHost) bool {
+	p := planOfUpload(ctx, c, zoneName, host, h)
+	return p != nil && len(p.Zones) == 0
+}
+
+// planOfUpload returns what publishing h would change. It returns nil after an error, which the real
+// request reports.
+func planOfUpload(ctx context.Context, c *client.Client, zoneName, host string, h zone.TLSHost) *client.Plan {
 	op, err := tlsOperation(host, h)
 	if err != nil {
-		return false
+		return nil
 	}
 	preview, err := c.ChangeZone(ctx, zoneName, client.ChangeSet{Operations: []client.Operation{op}, DryRun: true})
-	return err == nil && preview.Plan != nil && len(preview.Plan.Zones) == 0
+	if err != nil {
+		return nil
+	}
+	return preview.Plan
 }
 
 // publishTLSHost publishes one TLS host as a change set.
