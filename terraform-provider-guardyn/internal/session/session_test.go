@@ -98,6 +98,9 @@ func TestConcurrentCallsShareAChange(t *testing.T) {
 					if tt.refusal != nil && slices.ContainsFunc(set.Operations, func(op client.Operation) bool { return op.Name == "3" }) {
 						return tt.refusal
 					}
+					if set.Operations == nil { // it reads the result
+						return result(client.ChangeServed).Change
+					}
 					changes, published = changes+1, published+len(set.Operations)
 					return result(client.ChangeServed)
 				}).zone(t))
@@ -115,6 +118,8 @@ func TestPublishReportsTheOutcome(t *testing.T) {
 	state := func(state string) client.Change { return client.Change{ID: "c1", State: state, Nodes: 2, Serving: 1} }
 	reverted := state(client.ChangeReverted)
 	reverted.Reason = &client.ChangeReason{Code: "harmful", Effects: []client.ImpactEffect{{Name: "www", Before: "200", After: "502", Accept: "ab12"}}}
+	lagging := state(client.ChangePublished)
+	lagging.Result = []client.Statement{{Code: client.CodePartlyLive, Kind: client.StatementDelivery, Message: "v2 is live on 1 of 2 nodes"}}
 	undone := state(client.ChangePublished)
 	undone.Undone = true
 	onTrial, busy := result(client.ChangeOnTrial), &client.Error{Status: 429, Code: "busy"}
@@ -127,7 +132,7 @@ func TestPublishReportsTheOutcome(t *testing.T) {
 		{"restart", []any{onTrial, down, down, state(client.ChangePublished), down, state(client.ChangeServed)}, "", ""},
 		{"revert", []any{onTrial, reverted}, "GUARDYN_ACCEPT=ab12", ""},
 		{"undone", []any{onTrial, undone}, "published and then undone", ""},
-		{"lagging node", []any{onTrial, state(client.ChangePublished)}, "", "1 of 2 nodes"},
+		{"lagging node", []any{onTrial, lagging}, "", "1 of 2 nodes"},
 		{"lost response", []any{down}, "may still be published", ""},
 		{"outage", []any{onTrial, down}, "gdn change wait c1", ""},
 	} {
@@ -249,6 +254,7 @@ func TestPublishWaitsForAPossibleRollback(t *testing.T) {
 						return errors.New("connection refused")
 					}
 					c.ID, c.State, c.FailuresRose = "c1", client.ChangeServed, "2 of 9 requests now fail"
+					c.Result = []client.Statement{{Code: client.CodeFailuresRose, Kind: client.StatementFailing, Message: c.FailuresRose}}
 					return c
 				}).zone(t)
 				warnings, err := z.Publish(t.Context(), update("www"))
