@@ -68,6 +68,7 @@ type itemResource struct {
 
 func newItemResource(i item) func() resource.Resource {
 	t := i.describe()
+	computePause(t.attributes)
 	t.attributes["zone"] = schema.StringAttribute{Required: true, Description: "The zone's name."}
 	t.attributes["id"] = schema.StringAttribute{Computed: true, Description: "The import ID, in normal form."}
 	return func() resource.Resource {
@@ -131,7 +132,9 @@ func (r *itemResource) edit(ctx context.Context, prior, config tftypes.Value) (a
 		e.Remove = step(from, before, nil)
 	case before != nil && from.String() != at.String(): // it moves in place
 		e.Frees, e.Claims = held, wanted
-		e.Remove, e.Write = step(from, before, nil), step(at, nil, next)
+		e.Remove, e.Write = step(from, before, nil), step(at, nil, withPauseOf(before, next))
+	case before != nil && r.typ.canPause():
+		e.Write = r.keepingPause(at, before, next)
 	default:
 		e.Write = step(at, before, next)
 	}
@@ -159,6 +162,9 @@ func (r *itemResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 	}
 	planned := attributeValues(req.Plan.Raw)
 	planned["id"] = id
+	if r.typ.canPause() {
+		planPause(planned, config, state)
+	}
 	if resp.Plan.Raw = tftypes.NewValue(prior.Type(), planned); resp.Plan.Raw.Equal(prior) {
 		return
 	}
@@ -231,9 +237,32 @@ func (r *itemResource) Create(ctx context.Context, req resource.CreateRequest, r
 }
 
 func (r *itemResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	if r.publish(ctx, req.State.Raw, req.Config.Raw, &resp.Diagnostics) {
+	wanted, err := withIgnoredChanges(req.Config.Raw, req.Plan.Raw)
+	if failed(&resp.Diagnostics, "Invalid "+typeName+"_"+r.name, err) {
+		return
+	}
+	if r.publish(ctx, req.State.Raw, wanted, &resp.Diagnostics) {
 		resp.State.Raw = req.Plan.Raw
 	}
+}
+
+// withIgnoredChanges returns the configuration that an update was planned for. Terraform applies
+// ignore_changes to the plan, but not to the configuration that it passes to the apply.
+func withIgnoredChanges(config, plan tftypes.Value) (tftypes.Value, error) {
+	return tftypes.Transform(plan.Copy(), func(at *tftypes.AttributePath, planned tftypes.Value) (tftypes.Value, error) {
+		name, _ := at.LastStep().(tftypes.AttributeName)
+		found, _, err := tftypes.WalkAttributePath(config, at)
+		configured, _ := found.(tftypes.Value)
+		switch {
+		case err != nil: // the configuration lacks an ignored element
+			return planned, nil
+		case name == privateKey: // a plan has no write-only values
+			return configured, nil
+		case slices.Contains(pauseAttributes, string(name)) && configured.IsNull(): // the live zone decides
+			return configured, nil
+		}
+		return planned, nil
+	})
 }
 
 func (r *itemResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {

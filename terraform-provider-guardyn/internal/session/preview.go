@@ -37,21 +37,21 @@ func (z *Zone) Preview(ctx context.Context, e Edit) []Warning {
 func (z *Zone) preview(ctx context.Context, a attempt) outcome {
 	ctx, cancel := context.WithTimeout(ctx, z.session.Timeout)
 	defer cancel()
-	var impact *client.Impact
+	predicted := new(client.Plan)
 	ops, err := z.operations(ctx, z.withSuccessors(a.edits))
 	for i := range ops {
 		ops[i].If = nil // another resource of the same plan may remove what is in the way
 	}
 	if len(ops) > 0 {
-		impact, err = z.dryRun(ctx, ops)
+		predicted, err = z.dryRun(ctx, ops)
 	}
 	if statusOf(err) == http.StatusUnprocessableEntity && len(z.planned) > 0 {
 		// The operations may refer to objects that the same plan creates first.
-		impact, err = z.dryRun(ctx, slices.Concat(z.planned, ops))
+		predicted, err = z.dryRun(ctx, slices.Concat(z.planned, ops))
 	}
 	invalid := statusOf(err) == http.StatusUnprocessableEntity
 	refused := invalid || isConflict(err) || codeOf(err) == "draft_conflict"
-	hasEffects := impact != nil && len(impact.Effects) > 0
+	hasEffects := err == nil && predicted.Impact != nil && len(predicted.Impact.Effects) > 0
 	if a.maySplit && (refused || hasEffects) {
 		return outcome{split: true}
 	}
@@ -69,7 +69,7 @@ func (z *Zone) preview(ctx context.Context, a attempt) outcome {
 	case err != nil:
 		return outcome{warnings: []Warning{{"Impact on traffic is unknown", fmt.Sprintf("The dry run in zone %s failed: %v", z.Name, err)}}}
 	}
-	return outcome{warnings: describeImpact(impact, z.session.Accept)}
+	return outcome{warnings: slices.Concat(describeImpact(predicted.Impact, z.session.Accept), z.describeWarnings(predicted))}
 }
 
 // withSuccessors adds the edits of earlier previews that claim the names which these free.
@@ -98,20 +98,20 @@ func (z *Zone) notePlanned(edits []Edit, ops []client.Operation) {
 	}
 }
 
-// dryRun returns the effects of operations, which include repeating an edit that was rolled back.
-func (z *Zone) dryRun(ctx context.Context, ops []client.Operation) (*client.Impact, error) {
+// dryRun returns the plan of operations. Its effects include repeating an edit that was rolled back.
+func (z *Zone) dryRun(ctx context.Context, ops []client.Operation) (*client.Plan, error) {
 	res, err := whenAdmitted(ctx, func() (*client.ChangeSetResult, error) {
 		return z.session.API.ChangeZone(ctx, z.Name.String(), client.ChangeSet{Operations: ops, DryRun: true})
 	})
-	if err != nil || res.Plan == nil {
+	if err != nil {
 		return nil, err
 	}
-	impact := res.Plan.Impact
-	if repeats := evidence.Repetitions(res.Plan.Zones); repeats != nil && !z.session.AcceptRolledBack {
-		impact = cmp.Or(impact, new(client.Impact))
-		impact.Effects = append(impact.Effects, repeats...)
+	p := cmp.Or(res.Plan, new(client.Plan))
+	if repeats := evidence.Repetitions(p.Zones); repeats != nil && !z.session.AcceptRolledBack {
+		p.Impact = cmp.Or(p.Impact, new(client.Impact))
+		p.Impact.Effects = append(p.Impact.Effects, repeats...)
 	}
-	return impact, nil
+	return p, nil
 }
 
 func describeImpact(impact *client.Impact, accept []string) (warnings []Warning) {
@@ -124,16 +124,21 @@ func describeImpact(impact *client.Impact, accept []string) (warnings []Warning)
 			id, _, _ := strings.Cut(value, ":")
 			return id == e.ID
 		})
-		if e.Harmful && !accepted {
+		switch {
+		case e.Kind == evidence.KindWarning: // describeWarnings has it
+		case e.Harmful && !accepted:
 			harmful = append(harmful, e)
-		} else {
+		default:
 			other = append(other, e)
 		}
 	}
 	if harmful != nil {
 		summary, cause := "This change repeats an edit that was rolled back", "That needs consent"
-		if slices.ContainsFunc(harmful, func(e client.ImpactEffect) bool { return e.Kind != evidence.KindRepeat }) {
+		switch {
+		case slices.ContainsFunc(harmful, dependsOnTraffic):
 			summary, cause = "This change would harm traffic", "Replay of recent traffic predicts harm"
+		case slices.ContainsFunc(harmful, func(e client.ImpactEffect) bool { return e.Kind != evidence.KindRepeat }):
+			summary, cause = "This change needs consent", "The control plane finds effects that you have not accepted"
 		}
 		warnings = append(warnings, Warning{summary, cause + ", so the apply will be refused.\n\n" + describeHarm(harmful, accept)})
 	}
@@ -146,11 +151,15 @@ func describeImpact(impact *client.Impact, accept []string) (warnings []Warning)
 	return warnings
 }
 
+func dependsOnTraffic(e client.ImpactEffect) bool {
+	return e.Kind != evidence.KindRepeat && evidence.IsReplayed(e)
+}
+
 // describeEffects returns a line for each effect. Terraform does not wrap indented lines.
 func describeEffects(effects []client.ImpactEffect) string {
 	lines := make([]string, len(effects))
 	for i, e := range effects {
-		if e.Kind == evidence.KindRepeat { // it does not depend on traffic
+		if !dependsOnTraffic(e) {
 			lines[i] = "  " + safetext.Terminal(e.Name+": "+e.Text())
 			continue
 		}

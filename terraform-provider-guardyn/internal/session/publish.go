@@ -50,6 +50,7 @@ func (z *Zone) send(ctx context.Context, edits []Edit) ([]Warning, error) {
 	if len(ops) == 0 {
 		return nil, err
 	}
+	missing := z.warnOfMissing(ctx, ops)
 	defer z.forget()
 	set := client.ChangeSet{Operations: ops, Message: s.Message, Accept: s.Accept, AcceptRolledBack: s.AcceptRolledBack}
 	steady, cancel := s.Uninterrupted(ctx)
@@ -62,10 +63,11 @@ func (z *Zone) send(ctx context.Context, edits []Edit) ([]Warning, error) {
 		return nil, err
 	}
 	warnings, err := s.await(ctx, res.Change)
-	if err == nil {
-		z.notePublished(ops)
+	if err != nil {
+		return nil, err
 	}
-	return warnings, err
+	z.notePublished(ops)
+	return append(warnings, missing...), nil
 }
 
 // isConflict reports whether something in the zone is in the way of an edit.

@@ -68,6 +68,8 @@ type Zone struct {
 	planned []client.Operation // the objects that earlier previews set
 	claims  map[string]Edit    // the earlier previews, by the names that they claim
 
+	mayLackRecords atomic.Bool // a preview has warned of a missing record
+
 	reporting sync.Mutex
 	reported  map[string]bool // the warnings that earlier previews returned
 }
