@@ -21,7 +21,7 @@ import (
 	"github.com/guardyn-edge/guardyn/test/support/testform"
 )
 
-// frontEnds lacks OpenTofu, which cannot run in virtual time.
+// frontEnds lacks OpenTofu, which cannot run in virtual time. It is in verdict_integration_test.go.
 var frontEnds = map[string]frontEnd{
 	"terminal": onTerminal,
 	"script":   inScript,

@@ -25,6 +25,8 @@ func Landing(c Change) []Step {
 		sql     = store + "|internal/sys/sqlconn|test/support/testpg"
 		barrier = "barrier|test/support/testdynamo"
 		bridge  = "bridge|" + hosts + "/bridgehost|test/delivery|test/support/testmosquitto"
+		// Each new effect adds a row to the table of verdicts.
+		verdicts = fleets + `/verdict\w*\.go|test/support/testtofu`
 	)
 	return []Step{{
 		Name: "core", Concerned: true, Make: []string{"test"}, Idle: []string{"analyse"},
@@ -52,8 +54,8 @@ func Landing(c Change) []Step {
 		Name: "edge", Concerned: c.touches("edge"),
 		Tests: []Selection{integration.of(under("edge").and(c.editedPackage))},
 	}, {
-		Name: "provider", Concerned: c.touches(ProviderModule + "|api/client"),
-		Tests: []Selection{providerTests},
+		Name: "provider", Concerned: c.touches(ProviderModule + "|api/client|" + verdicts),
+		Tests: []Selection{providerTests, integration.of(in(fleets).and(named("OpenTofu")))},
 	}, {
 		Name: "manual", Concerned: c.touches(`README\.md|docs/.*\.md|examples|` + cli),
 		Tests: manualTests(c),

@@ -21,6 +21,7 @@ func TestLandingRunsWhatAChangeConcerns(t *testing.T) {
 		{"edge/dns/testdata/a/b", "core edge race", "integration edge/dns ", "race edge/cache "},
 		{console + "/dns.templ", "core browser", "TestIntegrationBrowser", "TestIntegrationLinkWorksOnce"},
 		{"api/client/types.go", "core provider race", "TestIntegrationLifecycle", "race controlplane/api "},
+		{fleets + "/verdict_sync_test.go", "core provider race", "TestIntegrationOpenTofuGivesTheSameVerdict", "TestIntegrationRollouts"},
 		{"docs/guide/dns.md", "core manual", `TellTheTruth$/^((dns\.md)`, "TestIntegrationScripts"},
 		{"docs/operations/incidents.md", "core manual", "TestIntegrationIncidentProcedures", "TestIntegrationGuide"},
 		{cli + "/publishcmd/apply.go", "core manual", "TestIntegrationScripts", "IntegrationDocumentsTellTheTruth$\n"},
