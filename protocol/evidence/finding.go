@@ -24,6 +24,18 @@ func BackendCause(signal Signal, group string) string {
 	return strings.TrimSpace(string(signal) + " " + group)
 }
 
+// IsBackendFailure reports whether the [BackendCause] of an effect is a 4xx or 5xx status.
+func IsBackendFailure(e ImpactEffect) bool {
+	signal, _, _ := strings.Cut(e.Cause, " ")
+	return Signal(signal) == ServerErrors || Signal(signal) == ClientErrors
+}
+
+// CheckPrefix precedes the name of a declared check in the Before of the effect that it fails.
+const CheckPrefix = "check "
+
+// CheckName returns the name of the check in such an effect.
+func CheckName(e ImpactEffect) string { return strings.TrimPrefix(e.Before, CheckPrefix) }
+
 // newEffect describes a finding to the author of the change. share is relative to the whole host.
 func newEffect(f *HealthFinding, id string, share float64, clients *ClientCounts, example string) *ImpactEffect {
 	return &ImpactEffect{

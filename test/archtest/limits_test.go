@@ -356,6 +356,7 @@ var inOrder = []namedLimit{
 // They have no row on the page, but still need a test.
 var unlisted = []namedLimit{
 	{"Ignored certificates in a file", limit{"protocol/gitops maxIgnoredCertificates", "n", "protocol/gitops TestIgnoredCertificatesInFiles"}},
+	{"Restricting .htaccess files that are reported for a directory", limit{"edge/web maxIgnoredRules", "n", "test/fleettest TestOnlyTheFirstHtaccessFilesAreNamed"}},
 	{"Held zones in an acknowledgement", limit{"protocol/nodeproto maxHeldZonesBytes", "b", "protocol/nodeproto TestHeldZonesAreLimited"}},
 	{"Descriptors kept for the requests of idle connections", limit{"edge/capacity maxPromised", "n", "edge/web TestFullNodeReclaimsIdleConnections"}},
 	{"Precedence of a connection after a large response", limit{"edge/capacity maxReadSeconds", "n", "edge/capacity TestOrderOfReclaiming"}},

@@ -242,7 +242,7 @@ func TestReviewRequestNamesTheDraftThatItNeeds(t *testing.T) {
 		m.ann.gdn(exitGood, "record", "add", m.zone, "www", "CNAME", "shop.example.net.")
 		anns, bobs := m.ann.request(), m.bob.request()
 		wantText(t, anns.Summary, "includes the draft of www.t0.example by bob@")
-		m.bob.rejects(publishRequest(anns), "You edited")
+		m.bob.rejects(publishRequest(anns), "you edited")
 		m.ann.gdn(exitGood, "review", "reject", bobs.ID)
 		m.ann.rejects([]string{"review", "request", m.zone}, "depend on the draft of www.t0.example by bob@")
 		m.operator.rejects([]string{"apply", "--zone", m.zone}, "left out")
@@ -284,7 +284,7 @@ func TestReviewNeedsAKnownEditor(t *testing.T) {
 		m.operator.rejects([]string{"apply", "--zone", m.zone, "--accept-disruption"}, "no known editor")
 
 		request := m.bob.request()
-		m.bob.rejects(publishRequest(request), "You edited")
+		m.bob.rejects(publishRequest(request), "you edited")
 		m.operator.gdn(exitGood, publishRequest(request, "--accept-rolled-back")...)
 	})
 }

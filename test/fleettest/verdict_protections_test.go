@@ -298,3 +298,20 @@ func TestOneConsentCoversManyMistakes(t *testing.T) {
 		v.strangerGets("http://s29.example.com/admin", http.StatusForbidden)
 	})
 }
+
+func TestOnlyTheFirstHtaccessFilesAreNamed(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		v := startVerdictFleet(t, verdictRow{})
+		var files []string
+		for i := range 25 {
+			files = append(files, fmt.Sprintf("d%02d/.htaccess", i), "Require all denied")
+		}
+		add := newFiles(files...)(v).commandLine()
+
+		accept := v.isRefused(add, "/d19/.htaccess")
+		if n := len(sortedSet(words(accept))); n != 20 {
+			t.Errorf("got %d effects, want 20", n)
+		}
+		v.succeeds(add + accept)
+	})
+}

@@ -72,7 +72,7 @@ func startVerdictFleet(t *testing.T, row verdictRow) *verdictFleet {
 	allowFiles := rig.WithNodes(func(c *edgehost.EdgeConfig) { c.AllowedFiles = []string{v.root} })
 	if row.isFirst {
 		v.fleet = startFleet(t, 1, allowFiles)
-		time.Sleep(time.Second) // for the node's first report
+		letPass(time.Second) // for the node's first report
 	} else {
 		v.fleet = startWiki(t, allowFiles)
 	}
@@ -179,7 +179,7 @@ func (v *verdictFleet) wantState(e verdictEdit, isDone bool) {
 	want := e.after
 	if !isDone {
 		want = e.before
-		time.Sleep(2 * time.Second) // in case something was published after all
+		letPass(2 * time.Second) // in case something was published after all
 	}
 	if e.url != "" {
 		testwait.Eventually(v.t, e.url, func() error { return v.statusIs(e.url, want) })

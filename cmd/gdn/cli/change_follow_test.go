@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 // localTransport serves requests without a network, so that tests can run in virtual time.
@@ -28,6 +30,17 @@ func respond(w http.ResponseWriter, status int, body string) {
 	_, _ = io.WriteString(w, body)
 }
 
+// withWhoami makes h pass for a current control plane.
+func withWhoami(h localTransport) localTransport {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/whoami" {
+			h(w, r)
+			return
+		}
+		respond(w, 200, fmt.Sprintf(`{"admission":%d}`, client.Admission))
+	}
+}
+
 // runAgainst runs a command line and returns its exit code, its output and its duration.
 func runAgainst(t *testing.T, line string, h localTransport) (exit int, output string, took time.Duration) {
 	t.Helper()
@@ -35,7 +48,7 @@ func runAgainst(t *testing.T, line string, h localTransport) (exit int, output s
 		var out strings.Builder
 		began := time.Now()
 		exit = Run(t.Context(), strings.Fields(line), Env{
-			Stdout: &out, Stderr: &out, Transport: h, Environ: []string{"GUARDYN_API_URL=http://127.0.0.1:1", "GUARDYN_TOKEN=t"},
+			Stdout: &out, Stderr: &out, Transport: withWhoami(h), Environ: []string{"GUARDYN_API_URL=http://127.0.0.1:1", "GUARDYN_TOKEN=t"},
 		})
 		output, took = out.String(), time.Since(began)
 	})

@@ -176,7 +176,7 @@ func TestSafeIsTheDefault(t *testing.T) {
 		s.block(`http.path == "/unused"`)
 		review := s.get("/review").replayed().want(200, "Not fully checked", "custom rule 1 matched none of 5 samples", "Replayed 5 requests",
 			"adds a trial and a bake").wantBoxes("publish", 0, 0)
-		s.outcome(review.submit("publish")).want(200, ">Live<", "Safe: direct", "1 of 1 node replayed 5 samples", "matched none", "!Accepted")
+		s.outcome(review.submit("publish")).want(200, ">Live<", "Safe: direct", "Checked: 5 recent requests", "matched none", "!Accepted")
 
 		s.setOrigin(s.Origin("page"))
 		review = s.get("/review").replayed().want(200, ">Needs a trial<", "Only a trial can evaluate the change to example.com",
@@ -260,7 +260,7 @@ func TestReviewWithoutANodeToReplay(t *testing.T) {
 		s.Disconnect("edge-1")
 		s.Edit("www A 192.0.2.1 ; proxied", "a TXT text")
 		s.get("/review").replayed().want(200, ">Not replayed<", "No node could replay this change", "!No harm").
-			submit("publish").follow().want(200, ">Published<", "No node could replay the change")
+			submit("publish").follow().want(200, ">Published<", "No node has replayed this change")
 
 		s.get("/policy").submit("policy", "require_replay", "on").want(303)
 		s.Edit("www A 192.0.2.1 ; proxied", "a TXT text", "b TXT text")

@@ -96,7 +96,7 @@ func (p *plan) addFailedChecks(all findings) (needsTrial bool) {
 		if identity == "" {
 			identity = failure
 		}
-		e := p.effect(c.Host().String(), &harm{harmCheck + c.Label, "check " + c.Label, "fails: " + failure}, identity)
+		e := p.effect(c.Host().String(), &harm{harmCheck + c.Label, evidence.CheckPrefix + c.Label, "fails: " + failure}, identity)
 		e.Kind = evidence.KindCheck
 		if c.Request != nil {
 			e.Example = replay.Example(c.Request)

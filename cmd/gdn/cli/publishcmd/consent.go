@@ -212,9 +212,3 @@ func (a *Publisher) SafeCommand(flags ...string) string {
 	}
 	return a.CommandWith(flags, refused)
 }
-
-// isBackendFailure reports whether an effect is that a backend returns 4xx or 5xx.
-func isBackendFailure(e client.ImpactEffect) bool {
-	signal, _, _ := strings.Cut(e.Cause, " ") // see evidence.BackendCause
-	return signal == string(evidence.ServerErrors) || signal == string(evidence.ClientErrors)
-}

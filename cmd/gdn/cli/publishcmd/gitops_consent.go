@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/gitops"
 )
 
@@ -90,5 +91,5 @@ func (a *Publisher) printReversals(diff *client.SyncResult) {
 
 // editChecksInFile is the repair of a sync for checkRefusal.
 func editChecksInFile(checks []client.ImpactEffect) string {
-	return fmt.Sprintf("repair what the check tests, or correct or remove settings.checks.%s in the file of %s", checkName(checks[0]), checks[0].Zone)
+	return fmt.Sprintf("repair what the check tests, or correct or remove settings.checks.%s in the file of %s", evidence.CheckName(checks[0]), checks[0].Zone)
 }

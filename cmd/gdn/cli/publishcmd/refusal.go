@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
 	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/remedy"
 )
 
@@ -40,7 +41,7 @@ func (a *Publisher) advise(err error, message, general string) (_, hints string)
 		ways = []string{general}
 	}
 	ways = append(ways, a.alternatives...)
-	if i := slices.IndexFunc(stop.Effects, isBackendFailure); i >= 0 {
+	if i := slices.IndexFunc(stop.Effects, evidence.IsBackendFailure); i >= 0 {
 		events := remedy.Line("events", stop.Effects[i].Zone)
 		ways = append(ways, "if the backend is at fault, repair it and publish again; "+events+" lists any visitors' failed requests")
 	}
@@ -73,9 +74,6 @@ func (a *Publisher) beyondConsent(detail string, missing []client.ImpactEffect, 
 	return stop
 }
 
-// checkName returns the name of the check in an effect of that kind.
-func checkName(e client.ImpactEffect) string { return strings.TrimPrefix(e.Before, "check ") }
-
 // withoutChecks is the repair of an apply for checkRefusal.
 func (a *Publisher) withoutChecks(ctx context.Context, c *client.Client, checks []client.ImpactEffect, f *ApplyFlags) string {
 	if f.ExpectedContentHash != "" { // another edit would not be in that plan
@@ -90,9 +88,9 @@ func (a *Publisher) removeChecksFirst(ctx context.Context, c *client.Client, che
 	var removals []string
 	for _, e := range checks {
 		if mayGuardPage(ctx, c, e) {
-			return "check " + checkName(e) + " may guard a private page; repair the protection and publish again, or change the check with gdn check add"
+			return "check " + evidence.CheckName(e) + " may guard a private page; repair the protection and publish again, or change the check with gdn check add"
 		}
-		words := append([]string{"check", "rm", e.Zone, checkName(e)}, flags...)
+		words := append([]string{"check", "rm", e.Zone, evidence.CheckName(e)}, flags...)
 		removals = append(removals, remedy.Line(words...))
 	}
 	slices.Sort(removals)
@@ -107,7 +105,7 @@ func mayGuardPage(ctx context.Context, c *client.Client, failed client.ImpactEff
 	if err != nil {
 		return true
 	}
-	check, isSaved := settings.Checks[checkName(failed)] // a draft may have removed the live one
+	check, isSaved := settings.Checks[evidence.CheckName(failed)] // a draft may have removed the live one
 	// A redirect can lead to a sign-in page.
 	return !isSaved || check.Status >= http.StatusMultipleChoices
 }
