@@ -276,7 +276,7 @@ func TestAWayBackNeedsNoConsentToAnOldMistake(t *testing.T) {
 				v.succeeds(v.setRule(`http.path == "/private/*"`, "block"))
 				v.succeeds("site set wiki.example.com --request-header X-Client:$remote_addr")
 				v.Publish()
-				v.succeeds(v.setRule(`http.path == "/private"`, "log"))
+				v.consents(v.setRule(`http.path == "/private"`, "log"))
 				v.succeeds("site set wiki.example.com --request-header X-Client:edge")
 				v.Publish()
 
