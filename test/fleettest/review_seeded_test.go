@@ -94,7 +94,10 @@ func (w *teamwork) act(p person, random *rand.Rand) {
 	case n < 10 && mayEdit:
 		w.ask(p)
 	case n == 10 && mayEdit:
-		_, err := p.api.Discard(ctx, w.zone, client.DiscardRequest{})
+		preview, err := p.api.Discard(ctx, w.zone, client.DiscardRequest{DryRun: true})
+		if err == nil { // the fingerprint accepts the loss of the others' edits
+			_, err = p.api.Discard(ctx, w.zone, client.DiscardRequest{IfFingerprint: preview.Fingerprint})
+		}
 		w.record("discard", err, nil)
 	case n < 8: // the operator's routine work is no review
 		w.edit(p, "routine")

@@ -145,7 +145,10 @@ var (
 // removedByName removes the same block, but says so.
 func removedByName(v *verdictFleet) verdictEdit {
 	v.succeeds(ruleFile{`block http.path == "/old"`}.command(v.fleet) + " --now")
-	return verdictEdit{edit: "rules rm example.com custom", lacksJSON: true, url: wikiURL + "old", before: http.StatusForbidden, after: http.StatusOK}
+	return verdictEdit{
+		edit: "rules rm example.com custom", lacksJSON: true, isByName: true,
+		url: wikiURL + "old", before: http.StatusForbidden, after: http.StatusOK,
+	}
 }
 
 // importOf replaces 20 records with some of them.

@@ -181,7 +181,7 @@ func savedAndApplied(v *verdictFleet, e verdictEdit) func([]string) outcome {
 
 // synced exports the zone with the edit, and syncs that file to the zone without it.
 func synced(v *verdictFleet, e verdictEdit) func([]string) outcome {
-	if !v.save(e) {
+	if e.isByName || !v.save(e) {
 		return nil
 	}
 	dir := v.t.TempDir()

@@ -44,6 +44,8 @@ type verdictEdit struct {
 	besideDraft bool
 	// lacksJSON means that the command has no --json.
 	lacksJSON bool
+	// isByName means that the edit names what it removes, which a file cannot.
+	isByName bool
 
 	// A stranger who requests url gets the status before after a refusal, and after once the edit is live.
 	url           string
