@@ -2,14 +2,17 @@ package controlplane_test
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/controlplane"
 	"github.com/guardyn-edge/guardyn/controlplane/history"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/controlplane/store"
 	"github.com/guardyn-edge/guardyn/protocol/gitops"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // racedStore lets another writer go first, once, between the comparison of a zone and its write.
@@ -38,5 +41,39 @@ func TestSyncAndRestoreOutlastAWriteOfOtherRecords(t *testing.T) {
 		wantError(t, "a sync that would now remove more", syncEmptyFile(racedBy("managed")), model.ErrConflict)
 		succeeds(t, syncEmptyFile(racedBy("lease")))
 		got(racedBy("later").History().ZoneHistory.Load(t.Context(), w.editor, "example.com", history.LoadRequest{Version: 1}))(t)
+	})
+}
+
+// racedDrafts lets another writer go first, once, between the reading of the zones and of their editors.
+type racedDrafts struct {
+	controlplane.DraftStore
+	other func()
+}
+
+func (s racedDrafts) DraftEdits(ctx context.Context, ids []zone.ID) (map[zone.ID][]model.DraftEdit, error) {
+	s.other()
+	return s.DraftStore.DraftEdits(ctx, ids)
+}
+
+// An edit that counts as published loses its editor at the next edit of its item. Its author could then
+// review it, and a colleague could discard it unasked.
+func TestEditDuringAnApplyStaysUnpublished(t *testing.T) {
+	simulated(t, func(t *testing.T, w *world) {
+		z := w.published(t)
+		w.record(t, w.editor, "example.com", "early", "TXT", "x")
+		svc := w.service(t, w.store, func(c *controlplane.Config) {
+			c.Tables.Drafts = racedDrafts{c.Tables.Drafts, sync.OnceFunc(func() { w.record(t, w.editor, "example.com", "late", "TXT", "x") })}
+		})
+		got(resultOf(svc.Publish().Applier.Submit(t.Context(), w.operator, publish.ApplyRequest{AcceptDisruption: true})))(t)
+
+		var pending []string
+		for _, e := range got(w.store.Tables().Drafts.DraftEdits(t.Context(), []zone.ID{z.ID}))(t)[z.ID] {
+			if !e.Published {
+				pending = append(pending, e.Item)
+			}
+		}
+		if len(pending) != 1 || !strings.Contains(pending[0], "late") {
+			t.Errorf("the unpublished edits are %q, want only the late one", pending)
+		}
 	})
 }

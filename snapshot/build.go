@@ -41,6 +41,8 @@ type ZoneInput struct {
 	Zone      *zone.Zone
 	// Unverified means that the workspace has not shown its right to the name. Build ignores it.
 	Unverified bool
+	// Revision is that of the stored zone when it was read, or 0. Build ignores it.
+	Revision int64
 }
 
 // Build validates in and builds a snapshot. Any error is of type Problems. Warnings are returned

@@ -58,6 +58,10 @@ func (s *Builder) Drafts(ctx context.Context, pre *Preview) (map[zone.ID]model.D
 		}
 		// The plan shows a zone that was deleted and created again as one change.
 		d := draftOf(slices.Concat(behind, removals[z.Name]), edits[z.ID])
+		// A later edit is not in pre. If it counted as published, its item's next edit would erase its editor.
+		if read := pre.Find(z.ID).Revision; read > 0 {
+			d.Revision = min(d.Revision, read)
+		}
 		if pre.partial {
 			d.LeftOut, err = itemsBetween(z, pre.servedForm(z.ID))
 			if err != nil {

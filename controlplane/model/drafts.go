@@ -31,7 +31,7 @@ type Draft struct {
 	Holders []Holders `json:"holders,omitempty"` // in the same order
 	// Contributors holds the credentials behind the edits that were never published, oldest first.
 	Contributors []Contributor `json:"contributors,omitempty"`
-	// Revision is that of the zone's last edit.
+	// Revision is that of the zone's last edit before the draft was read.
 	Revision int64 `json:"revision,omitzero"`
 	// Unattributed describes the edits that have no known editor, where review is required.
 	Unattributed string `json:"unattributed,omitempty"`

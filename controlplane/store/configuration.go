@@ -157,19 +157,21 @@ func (q querier) ceilingsOf(ctx context.Context, names map[string]string) (map[s
 }
 
 func (c *configuration) readZones(ctx context.Context, q querier, where string, args ...any) error {
-	return q.each(ctx, c.scanZone, `SELECT * FROM (SELECT id AS zone_id, workspace_id, name, records, verified FROM edge.zone) z`+where, args...)
+	return q.each(ctx, c.scanZone, `SELECT * FROM (SELECT id AS zone_id, workspace_id, name, records, verified, revision FROM edge.zone) z`+where, args...)
 }
 
 func (c *configuration) scanZone(rows *sql.Rows) error {
 	var id, workspace, name string
 	var records int
 	var verified bool
-	err := rows.Scan(&id, &workspace, &name, &records, &verified)
+	var revision int64
+	err := rows.Scan(&id, &workspace, &name, &records, &verified, &revision)
 	r := c.fresh[id]
 	if err != nil || r == nil {
 		return err
 	}
 	r.Workspace, r.Unverified = unique.Make(workspace).Value(), !verified
+	r.Revision = revision
 	r.Zone.Ceilings, r.Zone.Records = c.ceilings[workspace], make([]zone.Record, 0, records)
 	r.Zone.Name, err = zone.ParseName(name)
 	return during("stored zone "+id, err)

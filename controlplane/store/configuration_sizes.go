@@ -39,7 +39,7 @@ func (c *configuration) omitOversized(ctx context.Context, q querier) error {
 			c.oversized.Delete(size.ID)
 		}
 	}
-	err = q.eachIn(ctx, c.scanZone, `SELECT id, workspace_id, name, 0, verified FROM edge.zone WHERE id IN (?)`, ids)
+	err = q.eachIn(ctx, c.scanZone, `SELECT id, workspace_id, name, 0, verified, revision FROM edge.zone WHERE id IN (?)`, ids)
 	for id := range c.omitted {
 		delete(c.fresh, string(id))
 	}
