@@ -262,6 +262,7 @@ func TestTheHintKeepsAMailSenderAuthorised(t *testing.T) {
 		add := siteOverSender("v=spf1 +a mx -all")(v).commandLine()
 
 		_, hints := v.gdn(exitError, words(add)...)
+		wantText(t, synced(v, verdictEdit{edit: strings.TrimSuffix(add, " --now")})(nil).text, "add the old address of hr.example.com to its SPF policy")
 		v.takes(remedy.KeepNames, hints)
 		v.matches("record list example.com --type TXT", `v=spf1 ip4:192.0.2.10 \+a mx -all`, "token=1")
 		v.succeeds(add)

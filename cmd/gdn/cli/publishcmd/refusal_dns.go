@@ -36,12 +36,12 @@ func (a *Publisher) dnsRepairs(stop *EffectsError) (ways []string) {
 // repairDiverted offers commands only if they repair every effect. A sync would undo them.
 func (a *Publisher) repairDiverted(effects []client.ImpactEffect) string {
 	if a.Command == nil || !a.Command.HasParent() {
-		return divertedAdvice
+		return adviceOnDiverted(effects)
 	}
 	group := a.Command.Parent().Name()
 	isSaved := a.Command.Name() == "apply" || (group == "site" && !a.Now)
 	if !isSaved && group != "site" && group != "record" {
-		return divertedAdvice
+		return adviceOnDiverted(effects)
 	}
 	var commands []string
 	var ttls []uint32                  // of the replaced records
@@ -49,11 +49,11 @@ func (a *Publisher) repairDiverted(effects []client.ImpactEffect) string {
 	for _, e := range effects {
 		switch {
 		case e.Repair == nil:
-			return divertedAdvice
+			return adviceOnDiverted(effects)
 		case e.Repair.RedirectTo != "" && (isSaved || a.canAddRedirect(e.Repair.RedirectTo)):
 			redirects[e.Repair.RedirectTo] = []string{"--redirect-from", e.Name}
 		case e.Repair.Records == nil:
-			return divertedAdvice
+			return adviceOnDiverted(effects)
 		default:
 			commands = appendRecordCommands(commands, e)
 			ttls = append(ttls, e.Repair.TTL)
@@ -82,6 +82,21 @@ func (a *Publisher) repairDiverted(effects []client.ImpactEffect) string {
 		return remedy.KeepNames.Run(again)
 	}
 	return repair + hintIndent + remedy.AfterWait.Run(again)
+}
+
+// adviceOnDiverted describes the repairs without commands.
+func adviceOnDiverted(effects []client.ImpactEffect) string {
+	var ways []string
+	for _, e := range effects {
+		way := divertedAdvice
+		if e.Code == evidence.CodeSenderLost {
+			way = "first add the old address of " + e.Name + " to its SPF policy, as ip4 or ip6"
+		}
+		if !slices.Contains(ways, way) {
+			ways = append(ways, way)
+		}
+	}
+	return strings.Join(ways, hintIndent)
 }
 
 // waitAdvice asks for a pause after a repair. A resolver that still has "mail CNAME @" would follow it to
