@@ -20,12 +20,12 @@ type SyncBase map[Item]Value
 
 // HasSyncBase reports whether a SyncBase holds objects of a kind.
 func HasSyncBase(kind string) bool {
-	return kind == kinds.Pool.ID || kind == kinds.LoadBalancer.ID || kind == kinds.Ruleset.ID
+	return kind == kinds.Pool.ID || kind == kinds.LoadBalancer.ID || StartsEmpty(kind)
 }
 
 // StartsEmpty reports whether the direct edit that creates an object of a kind gives it an empty base.
-// The first rule of a phase is added to a ruleset, but a new site has not been moved.
-func StartsEmpty(kind string) bool { return kind == kinds.Ruleset.ID }
+// The first rule or check is added to an empty ruleset or default settings, but a new site has not been moved.
+func StartsEmpty(kind string) bool { return kind == kinds.Ruleset.ID || kind == kinds.Settings.ID }
 
 // SyncBaseOf converts stored entries. An absent object has no body.
 func SyncBaseOf(rows []model.ObjectRow) SyncBase {

@@ -39,6 +39,7 @@ func (b SyncBase) Reversals(current, next *zone.Zone) ([]evidence.ImpactEffect, 
 	for _, phase := range zone.Phases() {
 		r.ofRules(phase)
 	}
+	r.ofChecks()
 	return r.effects, nil
 }
 
@@ -165,6 +166,18 @@ func (r *reversals) ofRules(phase zone.Phase) {
 		whole, _ := model.Encode(rule) // it is part of a saved zone
 		before := fmt.Sprintf("%s rule %.200s, set%s", rule.Action, rule.Expression, sinceLastSync)
 		r.add(evidence.CodeReversesProtection, r.current.Name.String(), before, "removed or changed", string(phase), string(whole))
+	}
+}
+
+// ofChecks treats a declared check as a protection, because it may be all that keeps a deploy from opening a page.
+func (r *reversals) ofChecks() {
+	for _, name := range slices.Sorted(maps.Keys(r.current.Settings.Checks)) {
+		check := r.current.Settings.Checks[name]
+		if check == r.base.Settings.Checks[name] || check == r.next.Settings.Checks[name] {
+			continue
+		}
+		before := fmt.Sprintf("declared check %s, set%s", name, sinceLastSync)
+		r.add(evidence.CodeReversesProtection, r.current.Name.String(), before, "removed or changed", check.String())
 	}
 }
 

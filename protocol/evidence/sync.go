@@ -9,6 +9,6 @@ const (
 	CodeReversesPause      = "reverses_pause"
 	CodeReversesDeploy     = "reverses_deploy"     // of a site's origins, which ignore_origins would keep
 	CodeReversesMove       = "reverses_move"       // of a directory, or of the origins of a path
-	CodeReversesProtection = "reverses_protection" // a block, rate limit or sign-in
+	CodeReversesProtection = "reverses_protection" // a block, rate limit, sign-in or declared check
 	CodeReadmitsUser       = "readmits_user"       // or restores a password
 )

@@ -88,6 +88,19 @@ func ruleStory(phase, inFile, direct string, before, after int) syncStory {
 	}
 }
 
+const homeCheck = "settings: {checks: {home: {url: '" + wwwURL + "'}}}"
+
+// checkStory declares the check home directly. The merged file has next.
+func checkStory(inFile, next string) syncStory {
+	return syncStory{
+		more: inFile, before: http.StatusOK, after: http.StatusOK,
+		direct: func(r *repository, merged *syncStory) {
+			r.intends("check add example.com home " + wwwURL + " 200 --now")
+			merged.more = next
+		},
+	}
+}
+
 const (
 	onlyAnn   = `auth: {users: {ann: "` + staffHash + `"}}`
 	annAndBob = `auth: {users: {ann: "` + staffHash + `", bob: "` + staffHash + `"}}`
@@ -151,6 +164,17 @@ var _ = verdictRows(
 		ruleStory("custom", logRule, logRule+`, {expression: 'http.path == "/y"', action: log}`, http.StatusOK, http.StatusOK)),
 	syncRow("a file with a block that was lifted", "",
 		ruleStory("custom", logRule+", "+fmt.Sprintf(officeRule, 9), logRule, http.StatusOK, http.StatusForbidden)),
+
+	syncRow("a file without a new check", "reverses_protection", checkStory("", "")),
+	syncRow("a file with an older check", "reverses_protection", checkStory(homeCheck, homeCheck)),
+	syncRow("a file that has the new check", "", checkStory("", "settings: {checks: {home: {url: '"+wwwURL+"', status: 200}}}")),
+	syncRow("a file that removes its own check", "", syncStory{
+		more: homeCheck, after: http.StatusOK,
+		direct: func(r *repository, next *syncStory) {
+			r.intends("settings set example.com check_interval=5m --now")
+			next.more = ""
+		},
+	}),
 
 	syncRow("a file without a new password", "reverses_protection", syncStory{
 		direct: func(r *repository, _ *syncStory) { r.intends("site set www.example.com --now" + passwordFlag(r.t)) },
