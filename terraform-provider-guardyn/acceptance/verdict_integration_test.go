@@ -4,6 +4,7 @@ package acceptance
 
 import (
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -38,6 +39,38 @@ func TestIntegrationWarningsOfTheControlPlane(t *testing.T) {
 
 	m.write("main.tf", config+recordSet("text", "note", "TXT", "again"))
 	hasNoWarning(m.run(0, apply))
+}
+
+func TestIntegrationSiteIsNotPublishedWithoutItsRules(t *testing.T) {
+	t.Parallel()
+	blocking := func(other string) string {
+		return zoneConfig + site("it", "www") + resource("ruleset", "it", `phase = "custom"`,
+			`rules = [{ expression = "http.host == 'www.example.com'", action = "block" }, { expression = "`+other+`", action = "block" }]`)
+	}
+	mistaken := blocking("http.path == '/admin/*'")
+	f := startFleet(t)
+	m := f.module(mistaken)
+	strangerGets := func(want int) {
+		t.Helper()
+		if got, _ := f.visit(1, "/"); got != want {
+			t.Fatalf("a stranger gets %d, want %d", got, want)
+		}
+	}
+
+	// The plan of a new zone has no dry run.
+	m.run(1, apply, "Cannot publish ruleset example.com/custom")
+	strangerGets(http.StatusNotFound)
+	m.run(1, plan, "Cannot publish ruleset example.com/custom", "GUARDYN_ACCEPT=")
+
+	// The plan only warns, because it might create the list.
+	m.write("main.tf", blocking("in_list(ip.src, 'absent')"))
+	m.run(1, apply, "Cannot publish ruleset example.com/custom", "Cannot publish site example.com/www.example.com")
+	strangerGets(http.StatusNotFound)
+
+	m.write("main.tf", mistaken)
+	accept := regexp.MustCompile(`GUARDYN_ACCEPT=\S+`).FindString(m.run(1, apply))
+	m.with(accept).run(0, apply)
+	strangerGets(http.StatusForbidden)
 }
 
 func TestIntegrationIgnoredOriginsOutlastAnApply(t *testing.T) {

@@ -34,6 +34,8 @@ type item interface {
 	expect(live *session.Live, at address, value fields) (normal fields, served bool, err error)
 	// names returns what the item occupies in its zone. An item that replaces it has one of the same.
 	names(at address, value fields) []string
+	// access returns the fields Protects and Exposes of the session.Edit that publishes a value.
+	access(value fields, isNew bool) (protects, exposes bool)
 	// operations turns one value into another. If before is nil, the item must not exist. If next is
 	// nil, it is deleted.
 	operations(d *session.Draft, at address, before, next fields) ([]client.Operation, error)
@@ -97,7 +99,7 @@ func (r *itemResource) split(v tftypes.Value) (at address, value fields, err err
 }
 
 // edit returns what turns the prior state into the configuration. Either can be null. After an error,
-// the result has only its names.
+// the result has no steps.
 func (r *itemResource) edit(ctx context.Context, prior, config tftypes.Value) (at address, e session.Edit, err error) {
 	var from address
 	var before, next fields
@@ -118,6 +120,7 @@ func (r *itemResource) edit(ctx context.Context, prior, config tftypes.Value) (a
 	}
 	e = session.Edit{Title: strings.ReplaceAll(r.name, "_", " ") + " " + at.String(), Frees: without(held, wanted), Claims: without(wanted, held)}
 	if next != nil {
+		e.Protects, e.Exposes = r.item.access(next, before == nil)
 		err = sealKeys(ctx, r.session.API, r.typ.attributes, before, next)
 		if err == nil {
 			err = r.item.check(at, next)
@@ -209,7 +212,9 @@ func (r *itemResource) preview(ctx context.Context, prior, config tftypes.Value,
 		z.NoteFailure(e) // a value that was unknown in the plan is first checked during the apply
 		return
 	}
-	warn(diags, z.Preview(ctx, e))
+	warnings, err := z.Preview(ctx, e)
+	warn(diags, warnings)
+	failed(diags, "Cannot publish "+e.Title, err)
 }
 
 // publish reports whether the change is live.

@@ -142,6 +142,18 @@ func (o object) names(at address, _ fields) []string {
 	return []string{o.kind.Title(o.key(at).Name)}
 }
 
+func (o object) access(_ fields, isNew bool) (protects, exposes bool) {
+	switch o.kind {
+	case kinds.Ruleset.Kind, kinds.List.Kind:
+		return true, false
+	case kinds.LoadBalancer.Kind: // it has the sign-in of a proxied record
+		return true, true
+	case kinds.Pool.Kind: // nothing leads to a new one yet
+		return false, !isNew
+	}
+	return false, false
+}
+
 func (o object) operations(_ *session.Draft, at address, before, next fields) (_ []client.Operation, err error) {
 	var body []byte
 	if next != nil {

@@ -128,6 +128,9 @@ func (siteItem) names(at address, value fields) []string {
 	return names
 }
 
+// A site's sign-in protects only the site, and is published with it.
+func (siteItem) access(fields, bool) (protects, exposes bool) { return false, true }
+
 func (s siteItem) operations(d *session.Draft, at address, before, value fields) ([]client.Operation, error) {
 	live, err := d.Live()
 	if err != nil {

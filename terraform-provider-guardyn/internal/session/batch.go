@@ -114,6 +114,7 @@ func (b *batcher) do(ctx context.Context, e Edit) ([]Warning, error) {
 
 func (b *batcher) run() {
 	for batch := b.next(); len(batch) > 0; batch = b.next() {
+		sortProtectionsFirst(batch)
 		b.settle(batch)
 	}
 }

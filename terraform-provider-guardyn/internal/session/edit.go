@@ -20,6 +20,9 @@ type Edit struct {
 	// Frees holds the names that the resource gives up, and Claims those that it takes. Edits that
 	// hand over a name are published together or not at all.
 	Frees, Claims []string
+	// Protects means that the edit may keep strangers from other resources of the zone, and Exposes that it
+	// may lead requests to a backend. Once one of the first kind has failed, none of the second is published.
+	Protects, Exposes bool
 	// Every Remove of a batch runs before every Write. Either may be nil.
 	Remove, Write Step
 }

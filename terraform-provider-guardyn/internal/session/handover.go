@@ -38,8 +38,8 @@ func (h *handovers) replacesRemoval(e Edit) bool {
 	return slices.ContainsFunc(e.Claims, func(name string) bool { return h.leaving[name] })
 }
 
-// NoteFailure keeps later edits from removing the names that the failed ones were to take over.
-func (h *handovers) NoteFailure(edits ...Edit) {
+// noteFailedClaims keeps later edits from removing the names that the failed ones were to take over.
+func (h *handovers) noteFailedClaims(edits []Edit) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, e := range edits {

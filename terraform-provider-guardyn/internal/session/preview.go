@@ -15,15 +15,15 @@ import (
 )
 
 // Preview replays recent traffic against an edit, and describes the impact. A preview that fails is a
-// warning too, because the apply may still succeed.
-func (z *Zone) Preview(ctx context.Context, e Edit) []Warning {
+// warning too, because the apply may still succeed. The error means that a protection will be refused.
+func (z *Zone) Preview(ctx context.Context, e Edit) ([]Warning, error) {
 	// An apply plans each creation again. Without the removal that it has started, that would mislead.
 	if z.replacesRemoval(e) {
-		return nil
+		return nil, nil
 	}
-	warnings, _ := z.previews.do(ctx, e) // preview returns no error
-	if z.replacesRemoval(e) {
-		return nil
+	warnings, err := z.previews.do(ctx, e)
+	if err != nil || z.replacesRemoval(e) {
+		return nil, err
 	}
 	z.reporting.Lock()
 	defer z.reporting.Unlock()
@@ -31,7 +31,7 @@ func (z *Zone) Preview(ctx context.Context, e Edit) []Warning {
 		repeated := z.reported[w.Detail]
 		z.reported[w.Detail] = true
 		return repeated
-	})
+	}), nil
 }
 
 func (z *Zone) preview(ctx context.Context, a attempt) outcome {
@@ -68,6 +68,10 @@ func (z *Zone) preview(ctx context.Context, a attempt) outcome {
 		return outcome{warnings: []Warning{{"The apply may be refused", "A dry run against the live zone failed. " + err.Error()}}}
 	case err != nil:
 		return outcome{warnings: []Warning{{"Impact on traffic is unknown", fmt.Sprintf("The dry run in zone %s failed: %v", z.Name, err)}}}
+	}
+	if err := certainRefusal(a.edits, predicted.Impact, z.session.Accept); err != nil {
+		z.NoteFailure(a.edits...) // this may be the plan that an apply repeats, and the others then go on
+		return outcome{err: err}
 	}
 	return outcome{warnings: slices.Concat(describeImpact(predicted.Impact, z.session.Accept), z.describeWarnings(predicted))}
 }
@@ -120,13 +124,9 @@ func describeImpact(impact *client.Impact, accept []string) (warnings []Warning)
 	}
 	var harmful, other []client.ImpactEffect
 	for _, e := range impact.Effects {
-		accepted := slices.ContainsFunc(accept, func(value string) bool {
-			id, _, _ := strings.Cut(value, ":")
-			return id == e.ID
-		})
 		switch {
 		case e.Kind == evidence.KindWarning: // describeWarnings has it
-		case e.Harmful && !accepted:
+		case needsConsent(e, accept):
 			harmful = append(harmful, e)
 		default:
 			other = append(other, e)
@@ -149,6 +149,14 @@ func describeImpact(impact *client.Impact, accept []string) (warnings []Warning)
 		warnings = append(warnings, Warning{"Impact on traffic is unknown", "The nodes did not replay their recent traffic in time. The apply tries again."})
 	}
 	return warnings
+}
+
+func needsConsent(e client.ImpactEffect, accept []string) bool {
+	accepted := slices.ContainsFunc(accept, func(value string) bool {
+		id, _, _ := strings.Cut(value, ":")
+		return id == e.ID
+	})
+	return e.Harmful && e.Kind != evidence.KindWarning && !accepted
 }
 
 func dependsOnTraffic(e client.ImpactEffect) bool {

@@ -21,24 +21,44 @@ func (z *Zone) Publish(ctx context.Context, e Edit) ([]Warning, error) {
 	return z.publishes.do(ctx, e)
 }
 
+// NoteFailure stops the later edits that are safe only if these are published.
+func (z *Zone) NoteFailure(edits ...Edit) {
+	z.noteFailedClaims(edits)
+	z.protections.noteMissing(edits...)
+}
+
 func (z *Zone) publish(ctx context.Context, a attempt) outcome {
 	if ctx.Err() != nil {
 		return outcome{err: errors.New("the command was interrupted before the change was sent")}
 	}
 	if err := z.checkRemovals(a.edits); err != nil {
-		return outcome{err: err, split: a.maySplit}
+		return z.withhold(a, err)
+	}
+	if err := z.protections.checkExposure(a.edits); err != nil {
+		return z.withhold(a, err)
 	}
 	warnings, err := z.send(ctx, a.edits)
 	switch {
 	case err == nil:
+		z.protections.noteLive(a.edits)
 		return outcome{warnings: warnings}
 	case a.maySplit && (refusedForContent(err) || isConflict(err)):
 		return outcome{split: true}
 	case a.mayPostpone && lacksPartner(a.edits, err):
+		z.protections.notePostponed(a.edits)
 		return outcome{postpone: true}
 	}
 	z.NoteFailure(a.edits...)
 	return outcome{err: fmt.Errorf("%w%s", z.session.explain(err), adviseOnOrder(a, err))}
+}
+
+// withhold is the outcome of a batch with an edit that must not be sent. The other groups still are.
+func (z *Zone) withhold(a attempt, why error) outcome {
+	if a.maySplit {
+		return outcome{split: true}
+	}
+	z.NoteFailure(a.edits...)
+	return outcome{err: why}
 }
 
 // send publishes some edits as one change.

@@ -59,6 +59,7 @@ type Zone struct {
 	publishes batcher
 	previews  batcher
 	*handovers
+	protections protections
 
 	reading        sync.Mutex
 	live           *Live       // nil until it is read, and after a change

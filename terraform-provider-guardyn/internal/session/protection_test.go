@@ -1,0 +1,41 @@
+package session
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestBackendsAreNotPublishedWithoutAProtection(t *testing.T) {
+	edit := func(name, value string, protects, exposes bool) Edit {
+		e := creation(name, value)
+		e.Protects, e.Exposes = protects, exposes
+		return e
+	}
+	site, record := edit("site", "v", false, true), creation("record", "v")
+	badRules := edit("rules", invalid, true, false)
+	const soon, late = time.Millisecond, 3 * time.Second
+	for name, c := range map[string]struct {
+		starts []start
+		failed []string
+	}{
+		"in one batch":     {[]start{{0, site}, {0, record}, {soon, badRules}}, []string{"new rules", "new site"}},
+		"in a later batch": {[]start{{0, badRules}, {late, site}, {late, record}}, []string{"new rules", "new site"}},
+		"a load balancer":  {[]start{{0, edit("lb", "v", true, true)}, {soon, badRules}}, []string{"new lb", "new rules"}},
+		"rules in the way": {[]start{{0, site}, {soon, edit("taken", "v", true, false)}}, []string{"new site", "new taken"}},
+		"rules handed over": {
+			[]start{{0, edit("taken", "v", true, false)}, {late, removal("taken")}, {2 * late, site}}, nil,
+		},
+		"a refused record": {[]start{{0, creation("bad", invalid)}, {soon, edit("rules", "v", true, false)}, {soon, site}}, []string{"new bad"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := &names{values: map[string]string{"taken": "old"}}
+				if failed := n.apply(t, c.starts...); !slices.Equal(failed, c.failed) {
+					t.Errorf("%q failed, want %q", failed, c.failed)
+				}
+			})
+		})
+	}
+}
