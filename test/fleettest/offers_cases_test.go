@@ -324,6 +324,13 @@ var offerCases = []struct {
 		o.follow(o.refusal("record add third.example * TXT", "two words"))
 		o.matches("record list third.example", `\*.*two words`)
 	}},
+	{"record meets a saved deletion", remedy.DropDraft, func(o *office) {
+		o.succeeds("zone delete example.com")
+		refusal := o.refusal("record add example.com z A 192.0.2.1")
+		wantText(o.t, refusal, "has a saved deletion")
+		o.follow(refusal)
+		o.matches("record list example.com", "wiki", `192\.0\.2\.1`)
+	}},
 	{"site exists", remedy.ReplaceSite, func(o *office) {
 		o.follow(o.refusal("site add wiki.example.com --now --origin " + o.Origin("moved")))
 		o.matches("tls list example.com", "!wiki")

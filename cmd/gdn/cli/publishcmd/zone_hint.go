@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -36,6 +37,10 @@ func (a *Publisher) WithZoneHint(cmd *cobra.Command) {
 			return err
 		}
 		host, enclosing := ZoneOfMistakenHost(cmd.Context(), c, err, args[0])
+		if a.addsRecord() && hasSavedDeletion(cmd.Context(), c, host) {
+			// Creating the zone again would replace all that is live with the one record.
+			return cmdutil.Hint(err, "zone %s has a saved deletion that is unpublished; %s", host, a.wordWay(remedy.Discarding(host.String())))
+		}
 		if enclosing.IsZero() {
 			return a.offerZone(cmd.Context(), c, host, err)
 		}
@@ -46,10 +51,34 @@ func (a *Publisher) WithZoneHint(cmd *cobra.Command) {
 	}
 }
 
+func (a *Publisher) addsRecord() bool {
+	return a.Command.Parent().Name() == "record" && (a.Command.Name() == "add" || a.Command.Name() == "set")
+}
+
+// hasSavedDeletion reports whether the token's workspace has a zone that is deleted but still live. name may
+// be zero. It ignores errors, because it only improves a hint.
+func hasSavedDeletion(ctx context.Context, c *client.Client, name zone.Name) bool {
+	if name.IsZero() {
+		return false
+	}
+	status, err := c.ZoneStatus(ctx, name.String())
+	if err != nil || status.Zones == nil {
+		return false
+	}
+	// A zone that was created again is listed under its name too.
+	if _, missing := c.Zone(ctx, name.String()); missing == nil {
+		return false
+	}
+	me, err := c.Whoami(ctx)
+	if err != nil || me.WorkspaceName != status.Workspace { // an operator sees every workspace
+		return false
+	}
+	return slices.ContainsFunc(status.Zones.Items, func(z client.ZoneState) bool { return z.Deleted && z.Name == name.String() })
+}
+
 // offerZone adds a hint to the error of a command that adds a record to a missing zone. name may be zero.
 func (a *Publisher) offerZone(ctx context.Context, c *client.Client, name zone.Name, err error) error {
-	addsRecord := a.Command.Parent().Name() == "record" && (a.Command.Name() == "add" || a.Command.Name() == "set")
-	if !addsRecord || name.IsZero() {
+	if !a.addsRecord() || name.IsZero() {
 		return err
 	}
 	me, unknown := c.Whoami(ctx)
