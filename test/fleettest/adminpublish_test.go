@@ -74,6 +74,9 @@ func TestWhichAdminsPublish(t *testing.T) {
 		for _, args := range [][]string{{"apply", "--reseal"}, {"apply", "--workspace", tenants[1].zone}, {"apply", "--zone", tenants[1].zone}, {"rollback"}, {"history"}, {"node", "list"}} {
 			admin.rejects(args)
 		}
+		if hint := admin.refusal("rollback"); !strings.Contains(hint, "gdn undo") || strings.Contains(hint, "admin-publish") {
+			t.Errorf("want an undo as the only way, got:\n%s", hint)
+		}
 		f.answers("draft."+own.zone, dns.TypeTXT)
 
 		admin.gdn(exitGood, record...)

@@ -20,6 +20,9 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
+// lacksPermission replaces the 404 with which the API hides a route from a token.
+const lacksPermission = "this token does not have the required permission"
+
 // ExitCode is an error that sets the exit code without printing a message.
 type ExitCode int
 
@@ -110,6 +113,9 @@ func (a *Publisher) explain(err error) (message, next string) {
 		return "", change.hint
 	case errors.Is(err, context.Canceled):
 		return "interrupted", ""
+	case cmdutil.RefusalOf(err).NothingHere() && a.Command != nil && a.Command.CommandPath() == "gdn rollback":
+		// No setting of a workspace allows a rollback.
+		return lacksPermission, "a rollback needs an operator's token; whoever may publish a zone can take back one of its changes with gdn undo"
 	}
 	if message, next := explainAPI(err); message != "" || next != "" {
 		return message, next
@@ -181,7 +187,7 @@ func explainAPI(err error) (message, next string) {
 	case e.Status == http.StatusForbidden:
 		return "", "the token's role in the workspace does not allow this; ask an admin of the workspace, or an operator"
 	case e.NothingHere():
-		return "this token does not have the required permission", "gdn status shows the token's workspace; publishing and managing " +
+		return lacksPermission, "gdn status shows the token's workspace; publishing and managing " +
 			"nodes, users and workspaces need an operator's token\n" +
 			"      an operator can let a workspace's admins publish with gdn workspace admin-publish WORKSPACE on"
 	case e.Status == http.StatusNotFound:
