@@ -236,7 +236,7 @@ func New(cfg Config) (*Plane, error) {
 	p.names = edit.NewNames(db.Names, p.access, p.edit.Zones, p.fleet.Grants)
 
 	// These edits ask later packages what their effect would be.
-	p.importer = edit.NewImporter(p.edit.Zones, p.access.Workspaces, p.status)
+	p.importer = edit.NewImporter(p.edit.Zones, p.access.Workspaces, p.status, p.history.ZoneHistory)
 	p.checker = edit.NewRecordChecker(p.edit.Zones, p.status)
 	p.sites = edit.NewSites(p.edit.Zones, edit.SiteConfig{
 		AllowedOrigins: cfg.AllowedOrigins, ACMEEnabled: cfg.ACMEDirectory != "", Consents: p.consents, AdviseSetting: cfg.AdviseSetting,

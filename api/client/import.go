@@ -21,7 +21,7 @@ type ImportReport struct {
 	EditsOmitted int            `json:"edits_omitted,omitzero" doc:"The number of edits that exceed the limit of the list."`
 	MassRemoval  bool           `json:"mass_removal,omitzero" doc:"Set by a dry run that removes more than 30% of the records."`
 	Fingerprint  string         `json:"fingerprint,omitempty" doc:"Identifies the edits of a dry run, for if_fingerprint."`
-	Effects      []ImpactEffect `json:"effects,omitempty" doc:"The mass removal of a dry run as an effect. The import needs accept, yes_delete or if_fingerprint for it."`
+	Effects      []ImpactEffect `json:"effects,omitempty" doc:"The mass removal and the lost edits of colleagues in a dry run. The import needs accept or if_fingerprint for them. yes_delete covers only the removal."`
 }
 
 // Import reads a zone file (RFC 1035 §5) or a provider's export of at most 64 MiB into a zone. A

@@ -123,6 +123,8 @@ type RestoreRequest struct {
 	DryRun bool `json:"dry_run,omitzero"`
 	// IfFingerprint, if set, must match the fingerprint of the result.
 	IfFingerprint string `json:"if_fingerprint,omitempty" doc:"The fingerprint of a dry run. If the edits or an object of the zone have changed since, the response is 412."`
+	// Accept is as in [DiscardRequest].
+	Accept *[]string `json:"accept,omitzero" doc:"The accept values of the effects that are intended. if_fingerprint accepts all those of its dry run."`
 }
 
 // RestoreResult describes the edits that make saved zones match a version.
@@ -133,10 +135,10 @@ type RestoreResult struct {
 	Zones []SyncZone `json:"zones"`
 	// Notes says what could not be restored, and which dynamic updates are overwritten.
 	Notes []string `json:"notes,omitempty"`
-	// Warnings says what a discard takes from others.
-	Warnings []string `json:"warnings,omitempty" doc:"The colleagues whose saved edits a discard drops, the waiting changes that it makes fail, and the protections that the remaining edits lose."`
-	// Effects has an entry for each of the warnings. A discard needs consent to them.
-	Effects []ImpactEffect `json:"effects,omitempty" doc:"The same losses as effects. Without consent to them, the discard fails with consent_required."`
+	// Warnings says what a discard or a restore takes from others.
+	Warnings []string `json:"warnings,omitempty" doc:"The colleagues whose saved edits are dropped, the waiting changes that a discard makes fail, and the protections that the remaining edits lose."`
+	// Effects has an entry for each of the warnings. The request needs consent to them.
+	Effects []ImpactEffect `json:"effects,omitempty" doc:"The same losses as effects. Without consent to them, the request fails with consent_required."`
 	// SafeParts is a value for DiscardRequest.Only that loses no protection.
 	SafeParts []string `json:"safe_parts,omitempty" doc:"If the remaining edits lose a protection, the parts of a larger discard that loses none."`
 	// Saved is false for a dry run, or if there are no edits.

@@ -71,7 +71,9 @@ func (h *Handler) historyRoutes() []*route {
 			if in.Version == 0 {
 				return nil, invalidVersion()
 			}
-			return restore(c, history.LoadRequest{Version: in.Version, DryRun: in.DryRun, Fingerprint: in.IfFingerprint})
+			return restore(c, history.LoadRequest{
+				Version: in.Version, DryRun: in.DryRun, Fingerprint: in.IfFingerprint, Accept: model.Given(in.Accept, nil),
+			})
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/config/history/prune", access: forOperators, slow: true,

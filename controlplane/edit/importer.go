@@ -29,6 +29,12 @@ const maxImportEdits = 20_000
 // errOtherEdits is a conflict that another attempt would not resolve.
 var errOtherEdits = errors.New("the import has other edits than its dry run")
 
+// DraftGuard finds the saved edits of colleagues that an edit would lose.
+type DraftGuard interface {
+	// LossesOfReplacing returns an effect for each colleague of p who loses a saved edit if next replaces saved.
+	LossesOfReplacing(ctx context.Context, p model.Principal, saved, next *zone.Zone, operation string) ([]evidence.ImpactEffect, error)
+}
+
 // Importer imports the zones that DNS providers export.
 type Importer struct {
 	store      Store
@@ -37,11 +43,12 @@ type Importer struct {
 	zones      *Zones
 
 	validator Validator
+	drafts    DraftGuard
 }
 
 // NewImporter returns an Importer for the zones of z.
-func NewImporter(z *Zones, workspaces *access.Workspaces, v Validator) *Importer {
-	return &Importer{store: z.store, resolver: z.resolver, workspaces: workspaces, zones: z, validator: v}
+func NewImporter(z *Zones, workspaces *access.Workspaces, v Validator, drafts DraftGuard) *Importer {
+	return &Importer{store: z.store, resolver: z.resolver, workspaces: workspaces, zones: z, validator: v, drafts: drafts}
 }
 
 // ImportReport describes an import for review.
@@ -192,11 +199,17 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 		return nil, err
 	}
 	report.Warnings = append(report.Warnings, model.ProblemsOf(overwritten)...)
+	before := recordsOf(have)
+	losses, err := r.lostDrafts(ctx, before, after, settings)
+	if err != nil {
+		return nil, err
+	}
 	// Listing the edits of a large zone is expensive, and most imports remove too little to need consent.
 	mayRemoveMany := res.Removed*100 > len(have)*gitops.MassRemovalPercent
-	if o.DryRun || o.IfFingerprint != "" || mayRemoveMany && !o.YesDelete {
+	if o.DryRun || o.IfFingerprint != "" || len(losses) > 0 || mayRemoveMany && !o.YesDelete {
 		preview := *report
-		r.listEdits(&preview, steered.edits, recordsOf(have), after, settings.SOA)
+		preview.Effects = losses
+		r.listEdits(&preview, steered.edits, before, after, settings.SOA)
 		if err := o.checkPreview(&preview); err != nil {
 			return nil, err
 		}
@@ -233,10 +246,26 @@ func (o ImportOptions) checkPreview(preview *ImportReport) error {
 	switch {
 	case o.IfFingerprint != "" && o.IfFingerprint != preview.Fingerprint:
 		return errOtherEdits
-	case o.IfFingerprint != "", o.DryRun, o.YesDelete:
+	case o.IfFingerprint != "", o.DryRun:
 		return nil
+	case preview.MassRemoval && !o.YesDelete:
+		return change.RequireConsent(preview.Effects, o.Accept, gitops.ErrMassRemoval.Error()+", so the file may be incomplete; nothing was imported")
 	}
-	return change.RequireConsent(preview.Effects, o.Accept, gitops.ErrMassRemoval.Error()+", so the file may be incomplete; nothing was imported")
+	isMassRemoval := func(e evidence.ImpactEffect) bool { return e.Code == evidence.CodeMassRemoval }
+	others := slices.DeleteFunc(slices.Clone(preview.Effects), isMassRemoval)
+	return change.RequireConsent(others, o.Accept, "the file replaces unpublished edits of others; nothing was imported")
+}
+
+// lostDrafts returns an effect for each colleague whose saved edits a replacing import loses.
+func (r *importRun) lostDrafts(ctx context.Context, before, after []zone.Record, settings zone.Settings) ([]evidence.ImpactEffect, error) {
+	if !r.options.Replace || r.isNew {
+		return nil, nil
+	}
+	saved := zone.Zone{ID: r.zone.ID, Name: r.zone.Name, Records: before, Settings: settings}
+	next := saved
+	next.Records = after
+	next.Settings.SOA = *cmp.Or(r.file.SOA, &settings.SOA)
+	return r.drafts.LossesOfReplacing(ctx, r.p, &saved, &next, "this import")
 }
 
 func (r *importRun) readZone(ctx context.Context) ([]model.RecordRow, zone.Settings, int64, error) {

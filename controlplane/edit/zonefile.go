@@ -32,6 +32,7 @@ type ImportOptions struct {
 	// IfFingerprint is like IfRevision for the fingerprint of a dry run, which covers only the edits.
 	IfFingerprint string
 	// A mass removal needs YesDelete, its effect in Accept, or the fingerprint of the dry run that showed it.
+	// YesDelete does not cover the loss of a colleague's saved edit.
 	YesDelete bool
 	Accept    []string
 }

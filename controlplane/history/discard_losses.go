@@ -2,17 +2,13 @@ package history
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
-	"github.com/guardyn-edge/guardyn/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
-	"github.com/guardyn-edge/guardyn/protocol/archive"
 	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -20,7 +16,7 @@ import (
 )
 
 // DiscardLosses returns the effects of a discard: which colleagues lose saved edits, which waiting changes
-// fail, and which protections the remaining edits lose.
+// fail, and which protections the remaining edits lose. A restore has only the first kind.
 func DiscardLosses(r *Restored) []evidence.ImpactEffect { return r.losses }
 
 // SafeParts returns the parts of a larger discard that loses no protection, if r loses one.
@@ -70,81 +66,21 @@ func (h *ZoneHistory) lossesOf(ctx context.Context, p model.Principal, r *Restor
 	return losses, nil
 }
 
-// Delete deletes a saved zone. One that is not published is nothing but a draft, so the edits of colleagues
-// need consent as in a discard. It requires the editor role.
-func (h *ZoneHistory) Delete(ctx context.Context, p model.Principal, ref string, accepted []string) error {
-	row, err := h.resolver.ZoneFor(ctx, p, model.RoleEditor, ref)
-	if err != nil {
-		return err
-	}
-	losses, err := h.lossesOfDeletion(ctx, p, row)
-	if err != nil {
-		return err
-	}
-	if err := change.RequireConsent(losses, accepted, "the zone is not published, and has the edits of others; nothing was deleted"); err != nil {
-		return err
-	}
-	return h.restorer.zones.DeleteZone(ctx, p, ref)
-}
-
-func (h *ZoneHistory) lossesOfDeletion(ctx context.Context, p model.Principal, row model.ZoneRow) (losses []evidence.ImpactEffect, _ error) {
-	editors, err := h.builder.ColleaguesAtRisk(ctx, p, []zone.ID{row.ID})
-	if err != nil || len(editors) == 0 {
-		return nil, err
-	}
-	// A damaged live version must not prevent a deletion. Its zones then count as unpublished.
-	snap, err := h.open(ctx, p, 0)
-	if err != nil && !errors.Is(err, archive.ErrDamaged) && snap == nil {
-		return nil, err
-	}
-	if model.ZoneIn(snap, row.ID) != nil {
-		return nil, nil
-	}
-	have, err := (&Restoration{Restorer: h.restorer}).read(ctx, p.Workspace, row.Name)
-	if err != nil || have.zone == nil {
-		return nil, err
-	}
-	dropped, err := droppedWork(editors, have.zone, &zone.Zone{ID: have.row.ID, Name: row.Name})
-	name := row.Name.String()
-	for _, text := range dropped {
-		losses = append(losses, evidence.Loss(evidence.CodeDraftLost, name, name, "this deletion", text, fmt.Sprint(row.ID, have.row.Revision)))
-	}
-	return losses, err
-}
-
 // droppedWork says what each of the editors loses if after replaces the saved zone before, which may be nil.
 func droppedWork(editors map[string][]string, before *gitops.Zone, after *zone.Zone) (warnings []string, _ error) {
 	if len(editors) == 0 {
 		return nil, nil
 	}
-	lost := map[string][]string{} // by user
-	if before == nil || before.ID != after.ID {
-		for _, user := range editors[model.ItemZone] {
-			lost[user] = []string{"the zone itself"}
-		}
+	if before == nil {
+		return lostWork{zoneItself: true}.describe(editors), nil
 	}
-	if before != nil {
-		saved, err := sortedConfig(before)
-		if err != nil {
-			return nil, err
-		}
-		dropped, err := change.Between(after, saved)
-		if err != nil {
-			return nil, err
-		}
-		subjectOf := refused.Subjects(after, saved)
-		for _, e := range dropped {
-			for _, user := range slices.Concat(editors[change.KeyOf(e.Item)], editors[model.ItemAll]) {
-				lost[user] = append(lost[user], subjectOf(e.Item))
-			}
-		}
+	saved, err := sortedConfig(before)
+	if err != nil {
+		return nil, err
 	}
-	for _, user := range slices.Sorted(maps.Keys(lost)) {
-		slices.Sort(lost[user])
-		subjects := slices.Compact(lost[user])
-		warnings = append(warnings, fmt.Sprintf("%s loses the saved edit of %s", user, plural.FirstNames(subjects, change.ShownNames)))
-	}
-	return warnings, nil
+	lost, err := droppedBetween(saved, after)
+	lost.zoneItself = before.ID != after.ID
+	return lost.describe(editors), err
 }
 
 // failedChanges predicts which waiting applies the queue will refuse because their edits are gone.

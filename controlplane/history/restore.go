@@ -59,14 +59,14 @@ type LoadRequest struct {
 	Fingerprint string
 	// Parts, if not empty, limits a discard to some sites, record sets and objects; see selectParts.
 	Parts []string
-	// Accept holds the intended losses of a discard.
+	// Accept holds the intended losses.
 	Accept []string
 }
 
 // Load loads a zone of a version into the saved rows, and creates the zone again if it was
 // deleted. Version 0 selects the live version, which discards the pending edits that are not on trial.
 // Load publishes nothing. It requires the editor role. It returns a *ZoneChangedError if the
-// fingerprint is neither empty nor that of the result, and a *change.Reason if a discard lacks consent.
+// fingerprint is neither empty nor that of the result, and a *change.Reason if a loss lacks consent.
 func (h *ZoneHistory) Load(ctx context.Context, p model.Principal, ref string, in LoadRequest) (*Restored, error) {
 	for attempt := 1; ; attempt++ {
 		r, err := h.planRestore(ctx, p, ref, in)
@@ -123,17 +123,21 @@ func (h *ZoneHistory) planRestore(ctx context.Context, p model.Principal, ref st
 	if in.Fingerprint != "" && in.Fingerprint != r.Fingerprint() {
 		return nil, &model.ZoneChangedError{Zone: z.Name.String()}
 	}
-	if in.Version != 0 || len(r.Changes) == 0 {
+	if len(r.Changes) == 0 {
 		return &r, nil
 	}
-	if r.losses, err = h.lossesOf(ctx, p, &r); err != nil {
+	findLosses, refusal := h.lossesOf, "the discard affects other work; nothing was discarded"
+	if in.Version != 0 {
+		findLosses, refusal = h.lossesOfRestore, "the restore replaces unpublished edits of others; nothing was restored"
+	}
+	if r.losses, err = findLosses(ctx, p, &r); err != nil {
 		return nil, err
 	}
 	// A fingerprint shows that the caller has had the losses from a dry run.
 	if in.DryRun || in.Fingerprint != "" {
 		return &r, nil
 	}
-	return &r, change.RequireConsent(r.losses, in.Accept, "the discard affects other work; nothing was discarded")
+	return &r, change.RequireConsent(r.losses, in.Accept, refusal)
 }
 
 // Restorer loads published zones into the saved rows.

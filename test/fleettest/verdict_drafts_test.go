@@ -2,6 +2,9 @@ package fleettest_test
 
 import (
 	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/test/fleettest/rig"
@@ -63,6 +66,70 @@ func deletionOf(author draftAuthor) func(*verdictFleet) verdictEdit {
 	}
 }
 
+const (
+	addIdea = "record add example.com idea TXT 1"
+	// cacheWiki is a draft that no zone file can hold.
+	cacheWiki = "site set wiki.example.com --cache"
+)
+
+// liveDeletionOf deletes the live zone after the author has run some commands.
+func liveDeletionOf(author draftAuthor, commands ...string) func(*verdictFleet) verdictEdit {
+	return func(v *verdictFleet) verdictEdit {
+		author(v).succeedsAll(commands)
+		return verdictEdit{
+			command: "zone rm example.com", lacksJSON: true,
+			send:  func(accept []string) error { return v.API.DeleteZoneAccepting(v.t.Context(), rig.Zone, accept) },
+			check: func(isDone bool) { v.matches("zone list", unless(isDone, "example.com")) },
+		}
+	}
+}
+
+// restoreOver loads version 1, which lacks the record "later", after the author has run some commands.
+func restoreOver(author draftAuthor, commands ...string) func(*verdictFleet) verdictEdit {
+	return func(v *verdictFleet) verdictEdit {
+		v.succeeds("record add example.com later TXT 1 --now")
+		author(v).succeedsAll(commands)
+		return verdictEdit{
+			command: "zone restore example.com --version 1",
+			send: func(accept []string) error {
+				_, err := v.API.RestoreZone(v.t.Context(), rig.Zone, client.RestoreRequest{Version: 1, Accept: &accept})
+				return err
+			},
+			check: func(isDone bool) {
+				v.matches("zone restore example.com --version 1 --dry-run", unless(!isDone, "No edits"))
+			},
+		}
+	}
+}
+
+// importOver replaces the records after the author has run some commands. The file has the live records, the
+// record "imported" and some more lines. Consent to a mass removal must not cover a colleague's draft.
+func importOver(author draftAuthor, more string, commands ...string) func(*verdictFleet) verdictEdit {
+	return func(v *verdictFleet) verdictEdit {
+		live, _ := v.gdn(exitGood, "zone", "export", rig.Zone)
+		text := live + "imported 300 TXT 1\n" + more + "\n"
+		file := filepath.Join(v.t.TempDir(), "full.zone")
+		v.Must(nil, os.WriteFile(file, []byte(text), 0o600))
+		author(v).succeedsAll(commands)
+		return verdictEdit{
+			command: "zone import example.com " + file + " --replace --yes-delete",
+			send: func(accept []string) error {
+				options := client.ImportOptions{Replace: true, YesDelete: true, Accept: &accept}
+				_, err := v.API.Import(v.t.Context(), rig.Zone, strings.NewReader(text), options)
+				return err
+			},
+			check: func(isDone bool) { v.matches("record list example.com", unless(!isDone, "imported")) },
+		}
+	}
+}
+
+func (f fleet) succeedsAll(commands []string) {
+	f.t.Helper()
+	for _, command := range commands {
+		f.succeeds(command)
+	}
+}
+
 // fileOver saves a rules file in place of a block that is only saved.
 func fileOver(author draftAuthor) func(*verdictFleet) verdictEdit {
 	return func(v *verdictFleet) verdictEdit {
@@ -86,6 +153,35 @@ var _ = verdictRows(
 	verdictRow{name: "discard of one's own draft", setUp: discardOf(theCaller)},
 	verdictRow{name: "deletion of a colleague's new zone", effect: "draft_lost", setUp: deletionOf(anotherUser)},
 	verdictRow{name: "deletion of one's own new zone", setUp: deletionOf(theCaller)},
+
+	verdictRow{name: "deletion over a colleague's draft", effect: "draft_lost", setUp: liveDeletionOf(anotherUser, addIdea)},
+	verdictRow{name: "deletion over one's own draft", setUp: liveDeletionOf(theCaller, addIdea)},
+	verdictRow{name: "deletion over a colleague's published edit", setUp: liveDeletionOf(anotherToken, addIdea+" --now")},
+	verdictRow{name: "deletion over a withdrawn draft", setUp: liveDeletionOf(anotherUser, addIdea, "record rm example.com idea TXT")},
+
+	verdictRow{name: "restore over a colleague's draft", effect: "draft_lost", setUp: restoreOver(anotherUser, addIdea)},
+	verdictRow{name: "restore over a colleague's option", effect: "draft_lost", setUp: restoreOver(anotherUser, cacheWiki)},
+	verdictRow{name: "restore over a colleague's deletion", effect: "draft_lost", setUp: restoreOver(anotherUser, "zone rm example.com")},
+	verdictRow{name: "restore over one's own draft", setUp: restoreOver(theCaller, addIdea)},
+	verdictRow{name: "restore over a colleague's published edit", setUp: restoreOver(anotherToken, addIdea, "apply --wait")},
+	verdictRow{name: "restore agrees with a colleague's draft", setUp: restoreOver(anotherUser, "record rm example.com later TXT")},
+	verdictRow{
+		name:  "restore over a withdrawn draft",
+		setUp: restoreOver(anotherUser, "record set example.com later TXT 2", "record set example.com later TXT 1"),
+	},
+
+	verdictRow{name: "import over a colleague's draft", effect: "draft_lost", setUp: importOver(anotherUser, "", addIdea)},
+	verdictRow{name: "import over a colleague's removal", effect: "draft_lost", setUp: importOver(anotherUser, "", "record rm example.com v TXT")},
+	verdictRow{name: "import over a colleague's TTL", effect: "draft_lost", setUp: importOver(anotherUser, "idea 300 TXT 1", addIdea+" --ttl 60")},
+	verdictRow{name: "import over one's own draft", setUp: importOver(theCaller, "", addIdea)},
+	verdictRow{name: "import over a colleague's published edit", setUp: importOver(anotherToken, "", addIdea+" --now")},
+	verdictRow{name: "import adds to a colleague's draft", setUp: importOver(anotherUser, "idea 300 TXT 1\nidea 300 TXT 2", addIdea)},
+	verdictRow{name: "import beside a colleague's option", setUp: importOver(anotherUser, "", cacheWiki)},
+	verdictRow{
+		name:  "import beside a colleague's setting",
+		setUp: importOver(anotherUser, "", "settings set example.com compression=on"),
+	},
+
 	verdictRow{name: "file lacks a colleague's saved block", effect: "rule_removed", setUp: fileOver(anotherUser)},
 	verdictRow{name: "file lacks one's own saved block", setUp: fileOver(theCaller)},
 )

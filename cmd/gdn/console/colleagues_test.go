@@ -17,6 +17,25 @@ func TestDeletingAColleaguesNewZoneAsks(t *testing.T) {
 	}
 }
 
+func TestReplacingAColleaguesDraftNamesThem(t *testing.T) {
+	const loss = "loses the saved edit of record idea.example.com TXT"
+	p := newPlane(t)
+	p.addZone("example.com", "www 300 A 192.0.2.10")
+	p.apply()
+	draft := client.RecordEdit{Name: "idea", Type: "TXT", Content: "mine"}
+	v := p.signIn("editor")
+
+	must(p.as("admin").AddRecord(t.Context(), "example.com", draft))
+	v.get("/zones/example.com/history/restore?version=1").want(200, loss).submit("restore").want(303)
+
+	must(p.as("admin").AddRecord(t.Context(), "example.com", draft))
+	preview := v.get("/new/import").submit("import", "zone", "example.com", "text", "www 300 A 192.0.2.10", "replace", "on")
+	preview.want(200, loss).submit("import").want(303)
+
+	must(p.as("admin").AddRecord(t.Context(), "example.com", draft))
+	v.get("/zones/example.com/settings").submit("delete").want(200, loss).submit("delete").want(303)
+}
+
 func TestConsoleDraftIsTheCLIsOwn(t *testing.T) {
 	p := newPlane(t)
 	p.addZone("example.com", "www 300 A 192.0.2.10")

@@ -239,7 +239,7 @@ func (r *request) deleteZone() error {
 	return r.api.DeleteZoneAccepting(r.ctx, r.zone, strings.Fields(r.PostForm.Get("losses")))
 }
 
-// confirmDeletion asks about the effects that have stopped the deletion of an unpublished zone. The answer
+// confirmDeletion asks about the effects that have stopped the deletion of a zone. The answer
 // is posted as the page's form with that ID.
 func confirmDeletion(r *request, id string, effects []client.ImpactEffect) error {
 	f := form.New(id, "Delete their edits too")

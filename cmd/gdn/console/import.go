@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/console/form"
 	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -106,6 +107,9 @@ func (in *zoneImport) warnings() (all []string) {
 	t := in.result.Translated
 	note(in.result.Removed > 0, "The import removes "+count(in.result.Removed, "record")+".")
 	note(in.result.MassRemoval, "That is a large part of the zone. Check that the file is complete.")
+	for _, e := range in.result.Effects {
+		note(e.Code != evidence.CodeMassRemoval, e.After+".")
+	}
 	note(in.result.Settings, "The SOA record changes the zone's settings.")
 	note(t.SOAOwner, "The SOA owner has no trailing dot and was read as the zone's apex.")
 	note(t.Proxied > 0, "Cloudflare's tag marks "+count(t.Proxied, "record")+" as proxied.")

@@ -94,25 +94,42 @@ func (a *Publisher) discard(ctx context.Context, c *client.Client, zoneName stri
 
 func (a *Publisher) ZoneRestoreCommand() *cobra.Command {
 	var r client.RestoreRequest
+	var accepted []string
 	cmd := a.JSONFlag(&cobra.Command{
 		Use:   "restore NAME --version N",
 		Short: "Load a zone from an earlier version",
 		Long: `Replace a zone's saved configuration with an earlier version, and print the edits. A deleted zone
-is created again. Nothing is published until the next apply.`,
+is created again. Nothing is published until the next apply.
+
+The command needs consent if it drops a colleague's saved edits.`,
 		Args: cmdutil.Args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if r.Version == 0 {
 				return cmdutil.Usagef(cmd, "%s needs --version N; gdn history --zone NAME lists the versions", cmd.CommandPath())
 			}
 			return a.restoreZone(args[0], "; "+cmdutil.NextApply, func(c *client.Client) (*client.RestoreResult, error) {
-				return c.RestoreZone(cmd.Context(), args[0], r)
+				return a.restore(cmd.Context(), c, args[0], r, accepted)
 			})
 		},
 	})
 	cmdutil.VersionFlag(cmd, &r.Version, "load version `N`")
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "print the edits without saving them")
+	AcceptFlag(cmd, &accepted, AcceptHelp)
 	a.itemsFlag(cmd)
 	return cmd
+}
+
+// restore sends r. If that lacks consent, a terminal asks.
+func (a *Publisher) restore(ctx context.Context, c *client.Client, zoneName string, r client.RestoreRequest, accepted []string) (result *client.RestoreResult, _ error) {
+	send := func(accepted []string) (err error) {
+		if len(accepted) > 0 {
+			r.Accept = &accepted
+		}
+		result, err = c.RestoreZone(ctx, zoneName, r)
+		return err
+	}
+	err := a.SendWithConsent(ctx, accepted, send, nil)
+	return result, err
 }
 
 func (a *Publisher) restoreZone(name, advice string, send func(*client.Client) (*client.RestoreResult, error)) error {

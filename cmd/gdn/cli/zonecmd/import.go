@@ -51,7 +51,8 @@ With --axfr, the records come from a zone transfer instead. A TSIG key can be a 
 tsig-keygen, or ALGORITHM:NAME:SECRET.
 
 New records are added. With --replace, records missing from the file are removed. Removing more than
-30% of the records needs consent, or --yes-delete. If any line is invalid, nothing is changed.
+30% of the records needs consent, or --yes-delete. Dropping a colleague's saved edits always needs
+consent. If any line is invalid, nothing is changed.
 Errors and warnings are printed as FILE:LINE: message.`
 	flags := cmd.Flags()
 	flags.BoolVar(&f.Replace, "replace", false, "remove records that the file does not have")
@@ -140,10 +141,19 @@ func (a *Commands) confirmImport(ctx context.Context, c *client.Client, name str
 func (a *Commands) confirmRemoval(ctx context.Context, name string, src *zoneimport.Source, r *client.ImportReport) error {
 	fmt.Fprint(a.Stderr, importEdits(name, r))
 	a.printFindings(src, r)
-	for _, e := range r.Effects {
-		a.Notef("! %s: %s, ID %s\n", e.Name, e.Change(), e.Accept)
+	a.printEffects(r)
+	if !r.MassRemoval {
+		a.Notef("Import the file into %s anyway? [y/N] ", name)
+		return a.AwaitYes(ctx, cmdutil.Hint(errors.New("the import was not confirmed; nothing was imported"), "add the saved edits to the file, or omit --replace"))
 	}
 	a.Notef("Remove %d of the %s of %s? [y/N] ", r.Removed, cmdutil.Count(r.Removed+r.Updated+r.Unchanged, "record"), name)
 	declined := cmdutil.Hint(errors.New("the removal was not confirmed; nothing was imported"), "check that the file is complete, or omit --replace")
 	return a.AwaitYes(ctx, declined)
+}
+
+// printEffects lists what a dry run has found to need consent.
+func (a *Commands) printEffects(r *client.ImportReport) {
+	for _, e := range r.Effects {
+		a.Notef("! %s: %s, ID %s\n", e.Name, e.Change(), e.Accept)
+	}
 }

@@ -33,6 +33,7 @@ func (a *Commands) printImport(name string, src *zoneimport.Source, r *client.Im
 			a.Printf("%s: the SOA record changes the zone's settings; see gdn settings show %s\n", name, name)
 		}
 		a.printFindings(src, r)
+		a.printEffects(r)
 	}
 	switch {
 	case dryRun && len(r.Problems) > 0:

@@ -54,7 +54,7 @@ func (a *Commands) ZoneCommand() *cobra.Command {
 		Short: "Delete a zone and everything in it (alias: rm)",
 		Long: `Delete a zone and everything in it (alias: rm). Nodes serve it until the next apply.
 
-An unpublished zone cannot be recovered, so deleting a colleague's edits of it needs consent.`,
+Unpublished edits cannot be recovered, so deleting those of a colleague needs consent.`,
 		Args: cmdutil.Args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.Client()
