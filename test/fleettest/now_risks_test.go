@@ -162,7 +162,7 @@ func TestNowNamesAConflictingDraft(t *testing.T) {
 		}
 		wantText(w.t, w.bob.leavesPlan(exitError, "site set hr.example.com --cache --now"), "only a draft")
 
-		w.Must(nil, w.API.DeleteZone(w.t.Context(), rig.Zone))
+		w.ann.succeeds("zone rm " + rig.Zone)
 		wantText(w.t, w.bob.leavesPlan(exitError, headerNow), "saved deletion")
 	})
 }

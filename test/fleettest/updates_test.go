@@ -170,7 +170,8 @@ func TestUpdateIsAChange(t *testing.T) {
 		u.want("NOERROR", "add restored TXT second")
 		u.settled()
 		restorer, _ := u.as("restorer", "editor", nil)
-		restorer.gdn(exitGood, "zone", "restore", u.zone, "--version", fmt.Sprint(first))
+		restore := fmt.Sprint("zone restore ", u.zone, " --version ", first)
+		restorer.succeeds(restore + " " + acceptFlag.FindString(restorer.refusal(restore))) // it drops the saved edit
 		f.gdn(exitGood, "apply", "--zone", u.zone, "--safe")
 
 		// Files leave the key's sets alone, unless they name them or someone else has edited them.
