@@ -174,7 +174,8 @@ step("replay shows a bad change, which needs its own consent", async () => {
   await operator.inspect("rollout-aborted");
   assert.deepEqual(new Set(await visit("/cart")), new Set([200]));
   await discard();
-  await api("POST", "/zones/example.org/discard", {});
+  const { fingerprint } = await api<{ fingerprint: string }>("POST", "/zones/example.org/discard", { dry_run: true });
+  await api("POST", "/zones/example.org/discard", { if_fingerprint: fingerprint });
 });
 
 step("a harmful trial is reverted while its page updates", async () => {
