@@ -90,7 +90,9 @@ func (b *builtZone) check(f func(*zone.Zone) []Problem) {
 		b.problem(p.Object, p.Code, "%s", p.Message)
 		if p.Command != "" { // clients then show the cause and the command apart
 			added := &b.problems[len(b.problems)-1]
-			added.Cause, added.Advice, added.Command = p.Cause, p.Advice, p.Command
+			added.Cause = p.Cause
+			added.Advice = p.Advice
+			added.Command = p.Command
 		}
 	}
 }

@@ -25,7 +25,7 @@ const (
 	StatementFailing  = "failing"
 )
 
-// The values of Statement.Code that clients present in a way of their own. docs/reference/publishing.md
+// The values of Statement.Code that clients present specially. docs/reference/publishing.md
 // lists all.
 const (
 	CodeLive         = "live"

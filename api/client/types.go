@@ -165,9 +165,9 @@ type ApplyRequest struct {
 	Accept *[]string `json:"accept,omitzero" doc:"The accept values of the effects that are intended. It implies safe."`
 	// AcceptRolledBack lets a token with the republish action repeat an edit that was rolled back.
 	AcceptRolledBack bool `json:"accept_rolled_back,omitzero" doc:"Lets a scoped token with the action republish repeat an edit that was rolled back. Operators need it only with safe."`
-	// Unreviewed is for a caller that passes the hash of its own plan, which nobody has read.
+	// Unreviewed is for a caller that passes the hash of its own plan, which no person has read.
 	Unreviewed bool `json:"unreviewed,omitzero" doc:"expected_content_hash only guards against concurrent edits, and is no consent to publishing the edits of colleagues."`
-	// An apply that chooses no method takes the safe path if replay cannot judge it, and waits for its trial.
+	// An apply that chooses no method takes the safe path if replay cannot evaluate it, and waits for its trial.
 	// NoTrial prevents the first, and Async the second.
 	NoTrial bool `json:"no_trial,omitzero" doc:"Use the cluster's method even if replay cannot judge the change. Otherwise an apply that chooses no method then takes the safe path."`
 	Async   bool `json:"async,omitzero" doc:"Respond when such an apply begins its trial, instead of waiting up to 50 s for the outcome."`

@@ -135,7 +135,7 @@ type RestoreResult struct {
 	Zones []SyncZone `json:"zones"`
 	// Notes says what could not be restored, and which dynamic updates are overwritten.
 	Notes []string `json:"notes,omitempty"`
-	// Warnings says what a discard or a restore takes from others.
+	// Warnings describes the colleagues' edits that a discard or a restore drops.
 	Warnings []string `json:"warnings,omitempty" doc:"The colleagues whose saved edits are dropped, the waiting changes that a discard makes fail, and the protections that the remaining edits lose."`
 	// Effects has an entry for each of the warnings. The request needs consent to them.
 	Effects []ImpactEffect `json:"effects,omitempty" doc:"The same losses as effects. Without consent to them, the request fails with consent_required."`

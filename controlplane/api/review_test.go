@@ -64,6 +64,7 @@ func TestVerbosePlanAndDiff(t *testing.T) {
 	p.expect("operator", "GET /v1/config/plan", 200, "!/old")
 	p.expect("operator", "POST /v1/config/apply {}", 200)
 
+	p.expect("admin", "DELETE /v1/zones/example.com/rulesets/custom", 204)
 	p.expect("admin", rules+`custom {"rules":[{"expression":"http.path == '/new'","action":"block"}]}`, 200)
 	p.expect("admin", rules+`transform_request {"rules":[{"expression":"true","action":"set_header","parameters":{"name":"x-api-key","value":"hunter2"}}]}`, 200)
 	p.expect("operator", `POST /v1/zones/example.com/purges {"kind":"all"}`, 201)

@@ -24,7 +24,8 @@ func (s *Builder) ColleaguesAtRisk(ctx context.Context, p model.Principal, ids [
 		for _, e := range edits[id] {
 			// A discard is permanent, so a pipeline must not assume that such an edit is its own.
 			mayBeOwners := me.Scoped && e.By.OnlyUser()
-			if !e.Published && e.By.User != "" && (e.By.IsColleagueOf(me) || mayBeOwners) {
+			isOthers := e.By.IsColleagueOf(me) || mayBeOwners
+			if !e.Published && e.By.User != "" && isOthers {
 				names[e.Item] = append(names[e.Item], e.By.NameFor(me))
 			}
 		}

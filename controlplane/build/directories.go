@@ -36,7 +36,9 @@ func (r *Saved) checkDirectories(z *zone.Zone) (problems []snapshot.Problem) {
 		grant := remedy.GrantPath.By(remedy.Line("origin-grant", "add", p.Name, workspace))
 		grant.Text = "use another, or ask an operator; " + grant.Text
 		refusal := pathProblem(z, p, cause+"; "+grant.String())
-		refusal.Cause, refusal.Advice, refusal.Command = cause, grant.Text, grant.Commands[0]
+		refusal.Cause = cause
+		refusal.Advice = grant.Text
+		refusal.Command = grant.Commands[0]
 		problems = append(problems, refusal)
 	}
 	return problems

@@ -77,7 +77,8 @@ func (b SyncBase) Follow(c *Change, id zone.ID) {
 	at := slices.IndexFunc(c.Zones, func(z ZoneRef) bool { return z.ID == id })
 	for _, e := range c.Content.Zones[at].Edits {
 		_, stored := b[e.Item]
-		if !stored && HasSyncBase(e.Kind) && (e.Before.Exists() || StartsEmpty(e.Kind)) {
+		hasValue := e.Before.Exists() || StartsEmpty(e.Kind)
+		if !stored && HasSyncBase(e.Kind) && hasValue {
 			b[e.Item] = e.Before
 		}
 	}

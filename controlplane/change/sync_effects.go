@@ -90,8 +90,11 @@ func (r *reversals) ofSite(host zone.Name) {
 }
 
 func (r *reversals) ofBackend(code, name string, base, current, next site.Path) {
-	was, is, becomes := backendOf(base), backendOf(current), backendOf(next)
-	if was != "" && is != "" && becomes != "" && is != was && is != becomes {
+	was := backendOf(base)
+	is := backendOf(current)
+	becomes := backendOf(next)
+	hasBackend := was != "" && is != "" && becomes != ""
+	if hasBackend && is != was && is != becomes {
 		r.add(code, name, "moved to "+is+sinceLastSync, becomes)
 	}
 }
@@ -120,7 +123,9 @@ func (r *reversals) ofSignIn(name string, base, current, next *site.Auth) {
 	if current == nil { // it is public, so the file can open nothing
 		return
 	}
-	was, is, becomes := methodOf(base), methodOf(current), methodOf(next)
+	was := methodOf(base)
+	is := methodOf(current)
+	becomes := methodOf(next)
 	if is != was && is != becomes {
 		r.add(evidence.CodeReversesProtection, name, is+", set"+sinceLastSync, becomes)
 		return
@@ -159,7 +164,8 @@ func (r *reversals) ofRules(phase zone.Phase) {
 	reported := map[int]bool{} // a rule that was edited and moved has two edits
 	for i, state := range edits.StatesIn(r.next) {
 		rule, exists := edits[i].After.(zone.Rule)
-		if !exists || state == zonediff.Live || !slices.Contains(protectingActions, rule.Action) || reported[edits[i].To] {
+		protects := exists && slices.Contains(protectingActions, rule.Action)
+		if !protects || state == zonediff.Live || reported[edits[i].To] {
 			continue
 		}
 		reported[edits[i].To] = true

@@ -206,7 +206,8 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 	}
 	// Listing the edits of a large zone is expensive, and most imports remove too little to need consent.
 	mayRemoveMany := res.Removed*100 > len(have)*gitops.MassRemovalPercent
-	if o.DryRun || o.IfFingerprint != "" || len(losses) > 0 || mayRemoveMany && !o.YesDelete {
+	mayNeedConsent := len(losses) > 0 || (mayRemoveMany && !o.YesDelete)
+	if o.DryRun || o.IfFingerprint != "" || mayNeedConsent {
 		preview := *report
 		preview.Effects = losses
 		r.listEdits(&preview, steered.edits, before, after, settings.SOA)

@@ -40,7 +40,7 @@ type Result struct {
 	Refusal *change.Reason
 }
 
-// addReversals lists the reversals in the impact of a dry run, beside the other harm of its change.
+// addReversals lists the reversals in the impact of a dry run, with the other harm of its change.
 func (r *Result) addReversals() {
 	reversals := slices.DeleteFunc(slices.Clone(r.Edits.Effects), func(e evidence.ImpactEffect) bool { return !gitops.IsReversal(e) })
 	if r.Impact != nil && len(reversals) > 0 {

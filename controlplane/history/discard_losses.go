@@ -66,7 +66,7 @@ func (h *ZoneHistory) lossesOf(ctx context.Context, p model.Principal, r *Restor
 	return losses, nil
 }
 
-// droppedWork says what each of the editors loses if after replaces the saved zone before, which may be nil.
+// droppedWork describes each editor's loss if after replaces the saved zone before, which may be nil.
 func droppedWork(editors map[string][]string, before *gitops.Zone, after *zone.Zone) (warnings []string, _ error) {
 	if len(editors) == 0 {
 		return nil, nil

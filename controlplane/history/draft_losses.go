@@ -163,7 +163,7 @@ func droppedBetween(saved, next *zone.Zone) (lostWork, error) {
 	return lostWork{edits: edits, subjectOf: refused.Subjects(next, saved)}, err
 }
 
-// describe says what each of the editors loses.
+// describe returns the text of each editor's loss.
 func (w lostWork) describe(editors map[string][]string) (texts []string) {
 	lost := map[string][]string{} // by user
 	if w.zoneItself {

@@ -23,7 +23,7 @@ import (
 // Only a request that replaces a ruleset without a precondition is checked. Any other has read the rules
 // that it removes. As a part of replay, the check would also stop undos.
 
-// listedRules is how many rules of a file have an effect of their own.
+// listedRules is how many rules of a file get a separate effect.
 const listedRules = 10
 
 // A RuleFile replaces the rules of a phase.
@@ -39,9 +39,11 @@ func (f RuleFile) item() change.Item {
 
 // loss returns the effect of f on a rule. whose is empty if f lacks the rule.
 func (f RuleFile) loss(r zone.Rule, whose string) evidence.ImpactEffect {
-	code, before, after := evidence.CodeRuleRemoved, fmt.Sprintf("the %s rule `%.200s`", r.Action, r.Expression), "removed, because the file lacks it"
+	before := fmt.Sprintf("the %s rule `%.200s`", r.Action, r.Expression)
+	code, after := evidence.CodeRuleRemoved, "removed, because the file lacks it"
 	if whose != "" {
-		code, before, after = evidence.CodeRuleOverwritten, before+" of "+whose, "changed by the file"
+		before += " of " + whose
+		code, after = evidence.CodeRuleOverwritten, "changed by the file"
 	}
 	parameters, _ := model.Encode(r.Parameters) // they are part of a saved zone
 	name := f.Zone.Name.String()
@@ -146,7 +148,7 @@ func (h *ZoneHistory) lossesOfRules(ctx context.Context, p model.Principal, f Ru
 	return losses, nil
 }
 
-// authorsOf returns who gave each of some live rules its present form. There is nobody if that was too long ago.
+// authorsOf returns who gave each of some live rules its present form. It omits authors of too long ago.
 func (h *ZoneHistory) authorsOf(ctx context.Context, f RuleFile, rules []zone.Rule) ([][]model.Credential, error) {
 	recent, err := h.queue.List(ctx, change.Filter{Zones: []string{string(f.Zone.ID)}}, model.Page{Limit: model.MaxPage})
 	if err != nil {

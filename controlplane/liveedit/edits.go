@@ -48,7 +48,8 @@ func (e Operations) apply(ctx context.Context, r *run) error {
 	if err := r.openZone(ctx, e.Zone); err != nil {
 		return err
 	}
-	removesOnlyRecord := len(e.Ops) == 1 && e.Ops[0].Action == change.Remove && e.Ops[0].Type != "" && len(e.Ops[0].Contents) == 0
+	isOneRemoval := len(e.Ops) == 1 && e.Ops[0].Action == change.Remove
+	removesOnlyRecord := isOneRemoval && e.Ops[0].Type != "" && len(e.Ops[0].Contents) == 0
 	if removesOnlyRecord {
 		e.Ops = slices.Clone(e.Ops)
 		e.Ops[0].Action = change.Delete

@@ -152,7 +152,9 @@ func (s *Applier) applyAs(ctx context.Context, p model.Principal, r ApplyRequest
 		res, c, err = s.applyAndFollow(ctx, p, &r, keep)
 		return res, err
 	})
-	if gotTrial := c != nil && c.Safe && !r.Safe; err == nil && gotTrial && !r.Queue && !r.Async {
+	gotTrial := c != nil && c.Safe && !r.Safe
+	followsItself := r.Queue || r.Async
+	if err == nil && gotTrial && !followsItself {
 		c, err = s.awaitTrial(ctx, p, c, &res)
 	}
 	if err == nil {
@@ -248,7 +250,7 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *ApplyRequest,
 }
 
 // checkColleagues refuses to publish the edits of colleagues without consent, or lists them in the result
-// of a dry run. Whoever names a reviewed plan has chosen them. The check is not repeated at a change's
+// of a dry run. A caller that names a reviewed plan has chosen them. The check is not repeated at a change's
 // turn, because a queued apply holds the edits of its plan.
 func (r *ApplyRequest) checkColleagues(d *draft, res *ApplyResult) error {
 	if r.ExpectedContentHash != "" && !r.Unreviewed {

@@ -13,10 +13,10 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// This file gives a plain apply the trial of the safe path if replay cannot judge it. For example, a new
+// This file gives a plain apply the trial of the safe path if replay cannot evaluate it. For example, a new
 // request header has no mark in the plan, and only real POSTs show that the origin rejects it.
 //
-// The apply does not start to queue for that. It still fails in a freeze or beside a rollout, and is
+// The apply does not start to queue for that. It still fails in a freeze or during a rollout, and is
 // published directly if the nodes cannot hold a trial. Otherwise a repair would wait for dead nodes.
 
 // trialWait is how long a plain apply waits for its trial. Many proxies end a request after a minute.
@@ -25,13 +25,18 @@ const trialWait = 50 * time.Second
 // leavesMethodOpen reports whether r says nothing about how to publish. An override only passes a freeze.
 func (r *ApplyRequest) leavesMethodOpen() bool {
 	choosesRollout := rollout.EncodeRequest(r.Rollout) != rollout.EncodeRequest(rollout.Floor(r.Rollout))
-	return !r.Safe && !r.NoTrial && !r.AcceptDisruption && !r.Reseal && !choosesRollout
+	choosesPath := r.Safe || r.NoTrial || r.AcceptDisruption
+	return !choosesPath && !r.Reseal && !choosesRollout
 }
 
 // getsTrial reports whether the admitted draft of a plain apply takes the safe path.
 func (s *Applier) getsTrial(ctx context.Context, d *draft, r *ApplyRequest) (bool, error) {
 	hasTrialAnyway := d.method.ConfirmWindow > 0
-	if !r.leavesMethodOpen() || hasTrialAnyway || d.Live == nil || d.Repairs || d.BeyondReplay(d.Plan.Zones) {
+	if !r.leavesMethodOpen() || hasTrialAnyway {
+		return false, nil
+	}
+	// The safe path needs an intact live version, and a plan that replay covers.
+	if d.Live == nil || d.Repairs || d.BeyondReplay(d.Plan.Zones) {
 		return false, nil
 	}
 	// Most plans need no trial even if no node replays them, and should not wait for a replay here.
@@ -72,7 +77,7 @@ func (s *Applier) awaitTrial(ctx context.Context, p model.Principal, c *change.C
 	for seen := ""; !c.State.Final() && time.Now().Before(deadline); {
 		v, err := s.changes.Await(ctx, p, c.ID, seen, max(0, time.Until(deadline)), nil)
 		// An unchanged view means that the time is up, or that the process is stopping. In each case the
-		// change was accepted, and the response says how to follow it.
+		// change was accepted, and the response has its ID.
 		if err != nil || v.Seen() == seen {
 			break
 		}
@@ -80,7 +85,8 @@ func (s *Applier) awaitTrial(ctx context.Context, p model.Principal, c *change.C
 	}
 	switch {
 	case c.State == change.Published:
-		res.Applied, res.Reason, res.RolloutID = true, "", ""
+		res.Applied = true
+		res.Reason, res.RolloutID = "", ""
 		res.Version, res.Generation = c.Version, c.Generation
 	case c.State.Final():
 		return c, whyEnded(c)

@@ -62,7 +62,7 @@ func (t *target) notes() []change.Note {
 	return result.Notes(result.Publication{Impact: t.impact, Zones: t.Plan.Zones, Objects: t.objectsOfZones(), Writes: t.uncountedWrites(t.Plan.Zones)})
 }
 
-// uncountedWrites is the evidence.WritesText of the moves that d takes back, if no count is known.
+// uncountedWrites is the evidence.WritesText of the moves that d reverts, if no count is known.
 func (d *draft) uncountedWrites(zones []snapshot.ZoneChange) string {
 	for _, z := range zones {
 		undone, restored := d.sidesOf(z.ID)

@@ -16,7 +16,7 @@ import (
 // maxGaps limits the notes about untested zones.
 const maxGaps = 10
 
-// Publication is what is known about a change or a request at the moment when it is published.
+// Publication holds the facts about a change or a request at the moment when it is published.
 type Publication struct {
 	// Impact is the replay of the publication's own zones and hosts. It is nil if there was none.
 	Impact *evidence.Impact
@@ -27,7 +27,7 @@ type Publication struct {
 	Objects func(plan.ZoneChange) []plan.ObjectChange
 	// First means that no version was live.
 	First bool
-	// Writes is the evidence.WritesText of the moves that the publication takes back.
+	// Writes is the evidence.WritesText of the moves that the publication reverts.
 	Writes string
 }
 

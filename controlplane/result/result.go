@@ -100,7 +100,7 @@ func (d Delivery) Statements() []client.Statement {
 	return l.items
 }
 
-// Facts is what is known about a change when it is read.
+// Facts holds the state of a change when it is read.
 type Facts struct {
 	Change    *change.Change
 	Delivery  Delivery

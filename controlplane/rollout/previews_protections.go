@@ -62,7 +62,8 @@ func reportedOpenings(impact *Impact, z *zone.Zone, roots []evidence.ImpactEffec
 			continue
 		}
 		opensPage := func(e evidence.ImpactEffect) bool {
-			return e.Harmful && e.Kind == evidence.KindExposure && e.Name == warning.Name && e.Example == warning.Example
+			isSamePage := e.Name == warning.Name && e.Example == warning.Example
+			return e.Harmful && e.Kind == evidence.KindExposure && isSamePage
 		}
 		isOfSite := func(e evidence.ImpactEffect) bool { return e.Name == warning.Name }
 
@@ -108,7 +109,7 @@ func untestedServices(change Sides, impact *Impact, live, next *zone.Zone) (effe
 		if reported.Checked > 0 {
 			reason = "its test failed"
 		}
-		// An admission is an effect of its own. A rule's has the name of the site that was tested.
+		// An admission is a separate effect. A rule's has the name of the site that was tested.
 		isOfGuard := func(e evidence.ImpactEffect) bool {
 			isOfSite := e.Name == g.Host && e.Example == "GET "+cmp.Or(g.Prefix, "/")
 			return e.Zone == apex && (g.Host == "" || isOfSite)

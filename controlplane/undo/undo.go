@@ -184,7 +184,8 @@ func (s *Undo) undo(ctx context.Context, p model.Principal, r Request) (res Resu
 		return res, err
 	}
 	res.Target = t.ChangeView
-	if r.Change == "" && t.isLive() && !r.DryRun && !s.isRetry(ctx, p, o) {
+	guessesLiveChange := r.Change == "" && t.isLive()
+	if guessesLiveChange && !r.DryRun && !s.isRetry(ctx, p, o) {
 		return res, errUnnamed(p, t)
 	}
 	// The change can move on at any moment, so each step is followed by a look at its new state.

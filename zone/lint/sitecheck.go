@@ -46,7 +46,7 @@ type SiteMistake struct {
 	Harm Harm
 }
 
-// Harm says what an option does in place of what its author meant.
+// Harm describes what an option does in place of what its author meant.
 type Harm struct{ Subject, Result string }
 
 // SiteMistakes returns those that now has and was lacks. was is zero for a new site.

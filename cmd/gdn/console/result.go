@@ -21,7 +21,7 @@ func (r *request) withPresentProblems(e *client.TimelineEntry) {
 }
 
 // statementsOf returns the statements of a change that have one of the kinds. c may be nil. It leaves
-// out the rise of failures, which has an alert of its own.
+// out the rise of failures, which has a separate alert.
 func statementsOf(c *client.Change, kinds ...string) []client.Statement {
 	if c == nil {
 		return nil

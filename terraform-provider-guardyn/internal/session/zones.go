@@ -73,8 +73,8 @@ func (z *Zone) Delete(ctx context.Context) ([]Warning, error) {
 	}
 	steady, cancel := s.Uninterrupted(ctx)
 	defer cancel()
-	if err := s.API.DeleteZone(steady, name); err != nil && !IsNotFound(err) {
-		return nil, err
+	if err := s.API.DeleteZoneAccepting(steady, name, s.Accept); err != nil && !IsNotFound(err) {
+		return nil, s.explain(err)
 	}
 	res, err := whenAdmitted(ctx, func() (*client.ApplyResult, error) { return s.API.Apply(steady, request) })
 	var warnings []Warning

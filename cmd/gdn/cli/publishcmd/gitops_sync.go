@@ -202,7 +202,9 @@ func (a *Publisher) sync(ctx context.Context, f syncFlags) (*syncResult, error) 
 	}
 	result := &syncResult{Zones: diff.Zones, States: diff.States, Plan: diff.Plan, Effects: diff.Effects, Warnings: diff.Warnings}
 	request.Expected = diff.Fingerprints
-	if err == nil && len(diff.Zones) == 0 && diff.Adopts && !f.dryRun {
+	// Without edits, the sync still has to record that the files now have the direct ones.
+	onlyAdopts := len(diff.Zones) == 0 && diff.Adopts
+	if err == nil && onlyAdopts && !f.dryRun {
 		_, err = c.Sync(ctx, request)
 		err = explainSync(err)
 	}

@@ -122,8 +122,9 @@ func (a *Publisher) fixLines(fix remedy.Offer) (lines []string) {
 // that began with its version. It is about some zones, or about all that the caller may see. The change
 // is live in any case, so an error only causes a note.
 func (a *Publisher) warnProblems(ctx context.Context, c *client.Client, read func(context.Context) (*client.RuntimeProblems, error), zones []string, res liveResult) {
-	if ch := res.change; ch != nil && ch.Result != nil && len(zones) > 0 && !a.Verbose {
-		a.warnProblemsOf(ctx, c, ch.ID)
+	hasResult := res.change != nil && res.change.Result != nil
+	if hasResult && len(zones) > 0 && !a.Verbose {
+		a.warnProblemsOf(ctx, c, res.change.ID)
 		return
 	}
 	list, err := read(ctx)

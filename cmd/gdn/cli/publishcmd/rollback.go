@@ -65,7 +65,8 @@ With --dry-run, the command prints and validates the plan without publishing, li
 				return err
 			}
 			// Blanket consent leaves replay nothing to decide.
-			if !cmd.Flags().Changed("safe") && (f.AcceptDisruption || f.Emergency || f.how.acceptImpact) {
+			acceptsAll := f.AcceptDisruption || f.Emergency || f.how.acceptImpact
+			if acceptsAll && !cmd.Flags().Changed("safe") {
 				f.Safe = false
 			}
 			f.Safe = f.Safe || len(f.accept) > 0

@@ -96,7 +96,8 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 			// With --json, the result is always a change, which says if it had no effect.
 			maySkip := f.publish && isSaved && !a.JSON
 			isServed := maySkip && nodesServe(cmd.Context(), c, args[0], args[1], host)
-			if f.publish && force && isManaged && !f.AcceptDisruption {
+			endsManagement := force && isManaged
+			if f.publish && endsManagement && !f.AcceptDisruption {
 				f.Accept = append(f.Accept, consentToUnmanage(cmd.Context(), c, args[0], args[1], host)...)
 			}
 			if f.publish && !isServed {
