@@ -3,7 +3,10 @@ package change
 import (
 	"slices"
 
+	"github.com/go-json-experiment/json"
+
 	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
@@ -20,18 +23,84 @@ type SyncBase map[Item]Value
 
 // HasSyncBase reports whether a SyncBase holds objects of a kind.
 func HasSyncBase(kind string) bool {
-	return kind == kinds.Pool.ID || kind == kinds.LoadBalancer.ID || StartsEmpty(kind)
+	return kind == kinds.Pool.ID || kind == kinds.LoadBalancer.ID || kind == kinds.TLSHost.ID || startsEmpty(kind)
 }
 
-// StartsEmpty reports whether the direct edit that creates an object of a kind gives it an empty base.
+// startsEmpty reports whether the direct edit that creates an object of a kind gives it an empty base.
 // The first rule or check is added to an empty ruleset or default settings, but a new site has not been moved.
-func StartsEmpty(kind string) bool { return kind == kinds.Ruleset.ID || kind == kinds.Settings.ID }
+func startsEmpty(kind string) bool { return kind == kinds.Ruleset.ID || kind == kinds.Settings.ID }
+
+// BasePart returns what a SyncBase holds of an object. Of a TLS host, that is only the certificate.
+func (i Item) BasePart(v Value) Value {
+	if i.Kind != kinds.TLSHost.ID {
+		return v
+	}
+	certificate := decoded[zone.TLSHost](v).Certificate
+	if certificate == "" {
+		return Value{}
+	}
+	return encoded(zone.TLSHost{Certificate: certificate})
+}
+
+// decoded returns the zero value for an absent object.
+func decoded[T any](v Value) (object T) {
+	_ = json.Unmarshal(v.JSON(), &object) // objects are in normal form
+	return object
+}
+
+func encoded(object any) Value {
+	body, _ := model.Encode(object) // it has been decoded
+	return Value{Body: string(body)}
+}
+
+func isPaused(v Value) bool { return decoded[zone.LoadBalancer](v).Maintenance }
+
+// SetBySync reports whether the pause or certificate of an object is from a sync, and not from a direct edit.
+func (b SyncBase) SetBySync(key gitops.ObjectKey, current []byte) bool {
+	item := Item{Kind: key.Kind.ID, Name: key.Name}
+	last, stored := b[item]
+	switch item.Kind {
+	case kinds.LoadBalancer.ID:
+		return !stored || isPaused(last)
+	case kinds.TLSHost.ID:
+		return !stored || last.Equal(item.BasePart(ObjectValue(key.Kind, current)))
+	}
+	return false
+}
+
+// NoteDirectEdit updates the base for a direct edit of an object.
+func (b SyncBase) NoteDirectEdit(e Edit) {
+	if !HasSyncBase(e.Kind) {
+		return
+	}
+	if !e.After.Exists() && !startsEmpty(e.Kind) { // or a zone without syncs would collect an entry for each former site
+		delete(b, e.Item)
+		return
+	}
+	before, after := e.BasePart(e.Before), e.BasePart(e.After)
+	_, stored := b[e.Item]
+	hasValue := before.Exists() || startsEmpty(e.Kind) || e.Kind == kinds.TLSHost.ID && after.Exists()
+	if !stored && hasValue {
+		b[e.Item] = before
+	}
+	// This pause is not a sync's, even if the site is new, or a sync has paused it before.
+	if e.Kind == kinds.LoadBalancer.ID && isPaused(after) && !isPaused(before) {
+		last := b[e.Item]
+		if !last.Exists() {
+			last = after
+		}
+		balancer := decoded[zone.LoadBalancer](last)
+		balancer.Maintenance = false
+		b[e.Item] = encoded(balancer)
+	}
+}
 
 // SyncBaseOf converts stored entries. An absent object has no body.
 func SyncBaseOf(rows []model.ObjectRow) SyncBase {
 	base := SyncBase{}
 	for _, row := range rows {
-		base[Item{Kind: string(row.Kind), Name: row.Name}] = Value{Body: string(row.Body)}
+		item := Item{Kind: string(row.Kind), Name: row.Name}
+		base[item] = item.BasePart(Value{Body: string(row.Body)})
 	}
 	return base
 }
@@ -76,10 +145,6 @@ func (b SyncBase) Follow(c *Change, id zone.ID) {
 	}
 	at := slices.IndexFunc(c.Zones, func(z ZoneRef) bool { return z.ID == id })
 	for _, e := range c.Content.Zones[at].Edits {
-		_, stored := b[e.Item]
-		hasValue := e.Before.Exists() || StartsEmpty(e.Kind)
-		if !stored && HasSyncBase(e.Kind) && hasValue {
-			b[e.Item] = e.Before
-		}
+		b.NoteDirectEdit(e)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
 	"github.com/guardyn-edge/guardyn/zone/site"
 	"github.com/guardyn-edge/guardyn/zone/zonediff"
 )
@@ -26,7 +27,9 @@ func (b SyncBase) Reversals(current, next *zone.Zone) ([]evidence.ImpactEffect, 
 	}
 	var restores []Edit
 	for item, v := range b {
-		restores = append(restores, Edit{Item: item, After: v})
+		if item.Kind != kinds.TLSHost.ID { // a renewal is kept, so it has no effect
+			restores = append(restores, Edit{Item: item, After: v})
+		}
 	}
 	base, err := ItemsOf(current).With(restores)
 	if err != nil {

@@ -170,14 +170,18 @@ func (r *syncRun) compareSaved(ctx context.Context, row model.ZoneRow, want *git
 			return err
 		}
 	}
-	if err := r.completeFile(ctx, row, have, want); err != nil {
+	base, err := r.baseOf(ctx, row, have, want)
+	if err != nil {
+		return err
+	}
+	if err := r.completeFile(ctx, base, row, have, want); err != nil {
 		return err
 	}
 	if want != nil {
 		content.Records = slices.DeleteFunc(content.Records, func(saved model.RecordRow) bool { return want.Ignores(saved.Record) })
 	}
 	diff := gitops.Compare(have, want)
-	if err := r.compareBase(ctx, row, have, want, diff); err != nil {
+	if err := r.compareBase(base, row, have, want, diff); err != nil {
 		return err
 	}
 	if diff == nil {
@@ -192,13 +196,13 @@ func (r *syncRun) compareSaved(ctx context.Context, row model.ZoneRow, want *git
 
 // completeFile adds to a file what files do not contain, and removes the ignored records from its zone.
 // Either may be nil. It also warns of the dynamic updates that the sync would overwrite.
-func (r *syncRun) completeFile(ctx context.Context, row model.ZoneRow, have, want *gitops.Zone) error {
+func (r *syncRun) completeFile(ctx context.Context, base change.SyncBase, row model.ZoneRow, have, want *gitops.Zone) error {
 	if want == nil {
 		warnings, err := r.zones.Overwritten(ctx, r.p.Workspace, row, nil)
 		r.plan.Warnings = append(r.plan.Warnings, warnings...)
 		return err
 	}
-	r.plan.Warnings = append(r.plan.Warnings, uploadWarnings(have, want)...)
+	r.plan.Warnings = append(r.plan.Warnings, uploadWarnings(base, have, want)...)
 	want.KeepCertificates(have)
 	if have != nil {
 		spared, named, err := r.zones.updatedSets(ctx, row.ID, want.Records)
@@ -217,7 +221,7 @@ func (r *syncRun) completeFile(ctx context.Context, row model.ZoneRow, have, wan
 		if err := r.ignoreHiddenValues(have, want); err != nil {
 			return err
 		}
-		if err := want.KeepCurrent(have); err != nil {
+		if err := want.KeepCurrent(have, base.SetBySync); err != nil {
 			return err
 		}
 		r.plan.Warnings = append(r.plan.Warnings, pauseWarnings(want)...)

@@ -28,25 +28,33 @@ func pauseWarnings(want *gitops.Zone) (warnings []plan.Problem) {
 	return warnings
 }
 
-// compareBase adds to the plan the direct edits that a file reverses. It also notes what the file makes of
-// the zone's change.SyncBase. have is nil for a new zone, want for a removed one, and diff if they are equal.
-func (r *syncRun) compareBase(ctx context.Context, row model.ZoneRow, have, want *gitops.Zone, diff *gitops.Diff) error {
+// baseOf returns the base of a zone, which is empty unless the sync compares its content with a file.
+func (r *syncRun) baseOf(ctx context.Context, row model.ZoneRow, have, want *gitops.Zone) (change.SyncBase, error) {
 	if have == nil || want == nil {
-		return nil
+		return nil, nil
 	}
 	stored, err := r.store.SyncBase(ctx, row.ID)
-	if err != nil || len(stored) == 0 {
-		return err
+	return change.SyncBaseOf(stored), err
+}
+
+// compareBase adds to the plan the direct edits that a file reverses. It also notes what the file makes of
+// the zone's base. diff is nil if have and want are equal.
+func (r *syncRun) compareBase(base change.SyncBase, row model.ZoneRow, have, want *gitops.Zone, diff *gitops.Diff) error {
+	if len(base) == 0 {
+		return nil
 	}
-	base := change.SyncBaseOf(stored)
 	for item, last := range base {
+		if want.IgnoresObject(item.Kind, item.Name) { // the file has not taken up its renewal
+			continue
+		}
 		k, err := kinds.Lookup(item.Kind)
 		if err != nil {
 			return err
 		}
 		key := gitops.ObjectKey{Kind: k, Name: item.Name}
 		written, _ := want.Written(key)
-		inFile, current := change.ObjectValue(k, written), change.ObjectValue(k, have.Objects[key])
+		inFile := item.BasePart(change.ObjectValue(k, written))
+		current := item.BasePart(change.ObjectValue(k, have.Objects[key]))
 		// Otherwise the sync keeps a part of the object, as the last one did, and the entry stays as it is.
 		if !item.ServesAs(last, inFile) || item.ServesAs(current, inFile) || isEdited(diff, key) {
 			r.synced[row.ID] = append(r.synced[row.ID], model.ObjectRow{Kind: model.ObjectKind(k.ID), Name: key.Name, Body: written})

@@ -98,12 +98,16 @@ func (r *liveRun) compare(ctx context.Context, row model.ZoneRow, want *gitops.Z
 	case want == nil:
 		return nil // the whole zone is a draft
 	}
-	if err := r.completeFile(ctx, row, have, want); err != nil {
+	base, err := r.baseOf(ctx, row, have, want)
+	if err != nil {
+		return err
+	}
+	if err := r.completeFile(ctx, base, row, have, want); err != nil {
 		return err
 	}
 	target := SyncTarget{Ref: change.ZoneRef{ID: row.ID, Name: row.Name, Workspace: r.p.Workspace}, Live: live, File: want}
 	diff := gitops.Compare(have, want)
-	if err := r.compareBase(ctx, row, have, want, diff); err != nil {
+	if err := r.compareBase(base, row, have, want, diff); err != nil {
 		return err
 	}
 	if diff != nil {

@@ -8,8 +8,10 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
 
 // checkWaiting refuses a sync whose result an unfinished change would spoil. A commit that reverts one
@@ -32,7 +34,7 @@ func (s *Publisher) checkWaiting(ctx context.Context, p model.Principal, targets
 	}
 	for _, c := range open {
 		for i, content := range c.Content.Zones {
-			what, err := spoiledBy(content, byID[c.Zones[i].ID])
+			what, err := spoiledBy(content, c.Syncs, byID[c.Zones[i].ID])
 			if err != nil {
 				return err
 			}
@@ -47,12 +49,17 @@ func (s *Publisher) checkWaiting(ctx context.Context, p model.Principal, targets
 }
 
 // spoiledBy names something that an earlier change alters and the sync does not set again, or returns "".
-func spoiledBy(earlier change.ZoneContent, t edit.SyncTarget) (what string, err error) {
+func spoiledBy(earlier change.ZoneContent, isSync bool, t edit.SyncTarget) (what string, err error) {
 	if t.File == nil {
 		return "", nil
 	}
 	if earlier.Remove {
 		return "zone " + t.Ref.Name.String(), nil
+	}
+	for _, op := range earlier.Ops {
+		if isSync && wouldKeep(t, op) {
+			return op.Item.String(), nil
+		}
 	}
 	live := change.ItemsOf(t.Live)
 	edits := earlier.Edits
@@ -82,6 +89,21 @@ func spoiledBy(earlier change.ZoneContent, t edit.SyncTarget) (what string, err 
 		}
 	}
 	return "", nil
+}
+
+// wouldKeep reports whether a sync would keep the pause or certificate that an earlier sync writes. At its
+// turn, it takes those for direct edits.
+func wouldKeep(t edit.SyncTarget, earlier change.Op) bool {
+	op, keeps := edit.KeepingOp(t.File, earlier.Item)
+	if !keeps || op.Item.Kind == kinds.Pool.ID {
+		return false
+	}
+	k, err := kinds.Lookup(op.Item.Kind)
+	if err != nil {
+		return false
+	}
+	kept, err := gitops.Keep(k, op.Value.JSON(), earlier.Value.JSON())
+	return err == nil && string(kept) != op.Value.Body
 }
 
 // matchesFile reports whether an edit changes only the part of an object that a sync keeps.

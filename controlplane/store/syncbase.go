@@ -32,24 +32,33 @@ func (db *DB) SyncBase(ctx context.Context, id zone.ID) ([]model.ObjectRow, erro
 	return base, nil
 }
 
-// beforeDirectEdit stores the present value of an object in the base, unless that already has one. next is
-// the object after the edit, without a body if it is deleted. The zone must be locked.
+// beforeDirectEdit updates the base for a direct edit. next is the object after the edit, without a body if
+// it is deleted. The zone must be locked.
 func (q querier) beforeDirectEdit(ctx context.Context, id zone.ID, next model.ObjectRow) error {
-	kind := string(next.Kind)
-	if !change.HasSyncBase(kind) {
+	item := change.Item{Kind: string(next.Kind), Name: next.Name}
+	if !change.HasSyncBase(item.Kind) {
 		return nil
 	}
-	const insert = `INSERT INTO edge.sync_base (zone_id, kind, name, body) `
-	key := []any{string(id), kind, next.Name}
-	if next.Body == nil && !change.StartsEmpty(kind) { // or a zone without syncs would collect an entry for each former site
-		_, err := q.exec(ctx, `DELETE FROM edge.sync_base`+oneObject, key...)
+	key := []any{string(id), item.Kind, item.Name}
+	var saved, entry sql.NullString
+	err := q.row(ctx, `SELECT (SELECT body FROM edge.object`+oneObject+`), (SELECT body FROM edge.sync_base`+oneObject+`)`, key...).Scan(&saved, &entry)
+	if err != nil {
 		return err
 	}
-	_, err := q.exec(ctx, insert+`SELECT zone_id, kind, name, body FROM edge.object`+oneObject+` ON CONFLICT DO NOTHING`, key...)
-	if err != nil || !change.StartsEmpty(kind) {
-		return err
+	base := change.SyncBase{}
+	if entry.Valid {
+		base[item] = change.Value{Body: entry.String}
 	}
-	_, err = q.exec(ctx, insert+`VALUES ($1, $2, $3, '') ON CONFLICT DO NOTHING`, key...)
+	base.NoteDirectEdit(change.Edit{Item: item, Before: change.Value{Body: saved.String}, After: change.Value{Body: string(next.Body)}})
+	last, stored := base[item]
+	switch {
+	case stored == entry.Valid && last.Body == entry.String:
+	case stored:
+		_, err = q.exec(ctx, `INSERT INTO edge.sync_base (zone_id, kind, name, body) VALUES ($1, $2, $3, $4)
+			ON CONFLICT (zone_id, kind, name) DO UPDATE SET body = excluded.body`, append(key, last.Body)...)
+	default:
+		_, err = q.exec(ctx, `DELETE FROM edge.sync_base`+oneObject, key...)
+	}
 	return err
 }
 
@@ -89,7 +98,7 @@ func (q querier) setSyncBase(ctx context.Context, id zone.ID, item change.Item, 
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return err
 	}
-	if !item.ServesAs(saved, inFile) { // the sync has kept a part, or the object has a draft
+	if !item.ServesAs(item.BasePart(saved), inFile) { // the sync has kept a part, or the object has a draft
 		return nil
 	}
 	_, err = q.exec(ctx, `DELETE FROM edge.sync_base`+oneObject, key...)

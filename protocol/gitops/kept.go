@@ -25,6 +25,8 @@ import (
 //	a load balancer without a maintenance key  its pause, with the exempt addresses and the retry time
 //	the first pool of a site in IgnoreOrigins  its origins, with the content of the site's record
 //	a TLS host with an uploaded certificate    a certificate for the same names that was issued later
+//
+// It keeps no pause or certificate that a sync has set.
 
 // IgnoreOriginsKey is the field of a file for Zone.IgnoreOrigins.
 const IgnoreOriginsKey = "ignore_origins"
@@ -83,7 +85,8 @@ func keepRenewal(inFile *zone.TLSHost, current zone.TLSHost) bool {
 }
 
 // KeepCurrent gives a file's objects their kept parts from current. Written still returns them without.
-func (s *Zone) KeepCurrent(current *Zone) error {
+// setBySync reports whether a sync has set the part that an object of current has.
+func (s *Zone) KeepCurrent(current *Zone, setBySync func(key ObjectKey, body []byte) bool) error {
 	if s.written != nil { // a sync that starts again fails if an object has changed
 		return nil
 	}
@@ -105,6 +108,10 @@ func (s *Zone) KeepCurrent(current *Zone) error {
 		kept, err := Keep(key.Kind, body, current.Objects[key])
 		if err != nil {
 			return fmt.Errorf("comparing %s of %s: %w", key.Kind.Title(key.Name), s.Name, err)
+		}
+		if !bytes.Equal(kept, body) && setBySync(key, current.Objects[key]) {
+			delete(s.written, key)
+			continue
 		}
 		s.Objects[key] = kept
 	}

@@ -59,7 +59,7 @@ func TestKeptPartsLeaveTheirNeighboursToTheFile(t *testing.T) {
 		"new site": {"", ignore + "sites: {shop: 'http://192.0.2.1'}", "sites: {shop: 'http://192.0.2.1'}"},
 	} {
 		file := readOne(t, c.file)
-		if err := file.KeepCurrent(readOne(t, c.current)); err != nil {
+		if err := file.KeepCurrent(readOne(t, c.current), func(ObjectKey, []byte) bool { return false }); err != nil {
 			t.Fatal(err)
 		}
 		if diff := Compare(readOne(t, c.want), file); diff != nil {

@@ -83,6 +83,39 @@ func TestSyncKeepsTheCertificatesOfAHook(t *testing.T) {
 	})
 }
 
+func TestSyncReplacesItsOwnCertificate(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startUploadFleet(t)
+		issue := func(age time.Duration, days int) certificateFiles {
+			template := testcert.Server("www.example.com")
+			template.NotBefore, template.NotAfter = time.Now().Add(-age), time.Now().AddDate(0, 0, days)
+			c := certificateFiles{Pair: testcert.New(template, nil)}
+			c.cert, c.key = c.Write(t.TempDir(), "www")
+			return c
+		}
+		commit := func(c certificateFiles) (sync string) {
+			dir := t.TempDir()
+			f.intends(c.save())
+			f.succeeds("export -o " + dir)
+			f.intends("discard example.com")
+			return "sync --now -f " + dir
+		}
+		placeholder, signed := issue(time.Minute, 7), issue(9*time.Hour, 200)
+		syncPlaceholder, syncSigned := commit(placeholder), commit(signed)
+		f.intends(syncPlaceholder)
+		f.presents(placeholder)
+		f.matches(syncSigned, "!issued after")
+		f.presents(signed)
+
+		renewed := issue(time.Second, 300)
+		f.intends(renewed.publish())
+		for range 2 {
+			f.intends(syncSigned)
+			f.presents(renewed)
+		}
+	})
+}
+
 func TestHookLeavesAManagedHostManaged(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startUploadFleet(t)

@@ -210,6 +210,45 @@ func TestSyncKeepsAPause(t *testing.T) {
 	})
 }
 
+func TestSyncEndsOnlyItsOwnPause(t *testing.T) {
+	const resumeWWW = "site set www.example.com --maintenance=false --now"
+	// A step is a command, or the options that a merge gives the site.
+	for name, c := range map[string]struct {
+		steps []string
+		want  int
+	}{
+		"its own":               {[]string{"maintenance: true"}, http.StatusOK},
+		"after another edit":    {[]string{"maintenance: true", "site set www.example.com --body-limit 5MiB --now"}, http.StatusOK},
+		"taken up by the file":  {[]string{pauseWWW, "maintenance: true"}, http.StatusOK},
+		"kept by earlier syncs": {[]string{pauseWWW, "", "body_limit: 2MiB"}, http.StatusServiceUnavailable},
+		"paused again by hand":  {[]string{"maintenance: true", resumeWWW, pauseWWW}, http.StatusServiceUnavailable},
+		"created paused": {
+			[]string{"site rm www.example.com --now", "site add www.example.com --no-tls --maintenance --now --origin http://ORIGIN"},
+			http.StatusServiceUnavailable,
+		},
+	} {
+		for _, mode := range []string{"--now", "--recursive"} { // the last one only saves
+			t.Run(name+mode, func(t *testing.T) {
+				simulate(t, func(t *testing.T) {
+					r := startRepository(t)
+					for i, step := range append(c.steps, "", "") {
+						if strings.HasPrefix(step, "site ") {
+							r.intends(strings.Replace(step, "ORIGIN", r.origin, 1))
+							continue
+						}
+						r.writeWWW(fmt.Sprint("merge", i), step, "")
+						r.intends("sync -f " + r.dir + " " + mode)
+						if mode != "--now" {
+							r.intends("apply --safe")
+						}
+					}
+					r.strangerGets(wwwURL, c.want)
+				})
+			})
+		}
+	}
+}
+
 func TestQueuedSyncMeetsDirectEditsAtItsTurn(t *testing.T) {
 	const withOptions = "body_limit: 2MiB"
 	queue := func(r repository, command string) (id string) {
@@ -245,6 +284,14 @@ func TestQueuedSyncMeetsDirectEditsAtItsTurn(t *testing.T) {
 			_, stderr := r.gdn(exitError, "change", "wait", id)
 			wantText(r.t, stderr, "ignore_origins")
 			r.serves("1", "green")
+		},
+		"the pause of another sync goes first": func(r repository) {
+			r.writeWWW("2", "maintenance: true", "")
+			id := queue(r, "sync --now -f "+r.dir)
+			for _, options := range []string{"", withOptions} {
+				r.writeWWW("3", options, "")
+				wantText(r.t, r.sync(exitError, "--now", "--timeout", "5s"), "change wait "+id)
+			}
 		},
 		"another sync goes first": func(r repository) {
 			r.writeSite("2", r.Origin("second"), "")

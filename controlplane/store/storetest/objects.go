@@ -61,6 +61,12 @@ var objectClauses = []clause{
 		f.ok(f.store.DeleteObject(f.ctx, f.ws, z.ID, model.KindPool, "web", 0, f.entry("object.delete")))
 		f.put(z, model.KindRuleset, "custom", `[]`)
 		has("custom=")
+
+		f.put(z, model.KindTLSHost, "www.base.example", `{"certificate":"first"}`)
+		has("custom=", "www.base.example=")
+		uploaded := []model.ObjectRow{{Kind: model.KindTLSHost, Name: "www.base.example", Body: []byte(`{"certificate":"older","sealed_key":"secret"}`)}}
+		f.ok(f.store.ChangeZones(f.ctx, f.ws, []model.ZoneChange{{Zone: z, Synced: uploaded}}))
+		has("custom=", `www.base.example={"certificate":"older"}`)
 	}},
 	{name: "an absent object is ErrNotFound", run: func(f *fixture) {
 		z := f.zone("absent.example")

@@ -238,6 +238,6 @@ func writeChanged(path string, data []byte) (changed bool, err error) {
 // noteExportedPauses points out what a zone's file lacks.
 func (a *Commands) noteExportedPauses(z *gitops.Zone) {
 	if paused := z.Paused(); len(paused) > 0 && !a.JSON {
-		a.Notef("note: the file does not say that %s is paused; a sync keeps a pause, unless the site has a maintenance key\n", cmdutil.Join(paused))
+		a.Notef("note: the file does not say that %s is paused; if a sync has paused it, add maintenance: true to keep it so\n", cmdutil.Join(paused))
 	}
 }
