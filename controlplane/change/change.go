@@ -145,6 +145,8 @@ type Request struct {
 	// Accept, and the publisher picks the method. Safe changes share a version only with each other.
 	Safe   bool     `json:"safe,omitzero"`
 	Accept []string `json:"accept,omitempty"`
+	// PlainTrial marks an apply that is Safe although its author chose no method.
+	PlainTrial bool `json:"plain_trial,omitzero"`
 	// Method is the encoding of the author's rollout options. Changes share a version only if it is
 	// equal, so an accepted impact or an override never covers another change.
 	Method string `json:"method,omitempty"`

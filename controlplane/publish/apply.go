@@ -149,10 +149,13 @@ func (s *Applier) applyAs(ctx context.Context, p model.Principal, r ApplyRequest
 		return res, nil, err
 	}
 	res, err = once(ctx, s.store, s.clock, p, actionApply, r.IdempotencyKey, r.identity(), func(keep keeper[ApplyResult]) (res ApplyResult, err error) {
-		res, c, err = s.applyAndFollow(ctx, p, &r, keep)
+		err = s.outlastingTrials(ctx, func() (err error) {
+			res, c, err = s.applyAndFollow(ctx, p, &r, keep)
+			return err
+		})
 		return res, err
 	})
-	gotTrial := c != nil && c.Safe && !r.Safe
+	gotTrial := c != nil && c.PlainTrial
 	followsItself := r.Queue || r.Async
 	if err == nil && gotTrial && !followsItself {
 		c, err = s.awaitTrial(ctx, p, c, &res)
@@ -242,6 +245,7 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *ApplyRequest,
 			return res, nil, err
 		}
 		c.Safe = c.Safe || onTrial
+		c.PlainTrial = onTrial
 		change.AddDrafts(c, d.drafts)
 		return res, c, nil
 	}

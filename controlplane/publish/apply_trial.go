@@ -10,13 +10,14 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
 // This file gives a plain apply the trial of the safe path if replay cannot evaluate it. For example, a new
 // request header has no mark in the plan, and only real POSTs show that the origin rejects it.
 //
-// The apply does not start to queue for that. It still fails in a freeze or during a rollout, and is
+// The apply does not start to queue for that. It still fails in a freeze or during another kind of rollout, and is
 // published directly if the nodes cannot hold a trial. Otherwise a repair would wait for dead nodes.
 
 // trialWait is how long a plain apply waits for its trial. Many proxies end a request after a minute.
@@ -48,9 +49,13 @@ func (s *Applier) getsTrial(ctx context.Context, d *draft, r *ApplyRequest) (boo
 			return false, err
 		}
 	}
-	// The census notices a dead node later than replay does. Harm refuses a plain apply at its turn.
-	mostNodesReplied := d.impact.Nodes > 0 && d.impact.Nodes >= len(d.impact.Missing)
-	if !mostNodesReplied || d.impact.Harmful || !d.needsTrial(d.impact) {
+	// The census notices a dead node later than replay does. Until then, it would abort the rollout.
+	isSilent := func(n evidence.MissingNode) bool { return n.Silent }
+	if d.impact.Nodes == 0 || slices.ContainsFunc(d.impact.Missing, isSilent) {
+		return false, nil
+	}
+	// Harm refuses a plain apply at its turn.
+	if d.impact.Harmful || !d.needsTrial(d.impact) {
 		return false, nil
 	}
 	_, err := s.settings.Strengthen(ctx, d.method, rollout.Floor(r.Rollout), rollout.NeedsTrial)
@@ -68,6 +73,28 @@ func (s *Applier) getsTrial(ctx context.Context, d *draft, r *ApplyRequest) (boo
 func (d *draft) needsTrial(impact *rollout.Impact) bool {
 	sides := d.Sides()
 	return slices.ContainsFunc(d.Plan.Zones, func(z snapshot.ZoneChange) bool { return sides.ScrutinyOf(z, impact) == rollout.NeedsTrial })
+}
+
+// outlastingTrials calls apply until no other plain apply's trial is in its way, for at most trialWait.
+// Otherwise one script's trial, which it did not ask for, would make the next script fail.
+func (s *Applier) outlastingTrials(ctx context.Context, apply func() error) error {
+	for deadline := time.Now().Add(trialWait); ; {
+		err := apply()
+		open, isBlocked := errors.AsType[*model.RolloutOpenError](err)
+		if !isBlocked || time.Now().After(deadline) {
+			return err
+		}
+		changes, _ := s.queue.recent(ctx, change.Filter{Version: open.Rollout.Version}) // without them, the refusal stands
+		if !slices.ContainsFunc(changes, func(c *change.Change) bool { return c.PlainTrial }) {
+			return err
+		}
+
+		select {
+		case <-time.After(queuedPoll):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 // awaitTrial completes res with the outcome of c's trial, because the author of a plain apply takes a

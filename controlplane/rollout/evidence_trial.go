@@ -181,7 +181,7 @@ func mergeImpact(members []evidence.Member) *Impact {
 			m.Report.Impact.Nodes = 1
 			parts = append(parts, m.Report.Impact)
 		} else {
-			missing = append(missing, evidence.MissingNode{Node: m.Name, Reason: m.Missing})
+			missing = append(missing, evidence.MissingNode{Node: m.Name, Reason: m.Missing, Silent: m.Silent})
 		}
 	}
 	impact := evidence.MergeImpact(parts...)

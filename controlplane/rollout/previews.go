@@ -317,6 +317,7 @@ func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit i
 		default:
 			o.Nodes, members[i].Missing = append(o.Nodes, n.ID), "did not respond in time"
 			members[i].Asked = true
+			members[i].Silent = absent[n.ID] == nil
 			members[i].Version = n.Acked.Version
 			if away := absent[n.ID]; away != nil {
 				members[i].Missing = away.Presence.Phrase()
@@ -334,6 +335,7 @@ func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit i
 	for i, n := range nodes {
 		if r, ok := reports[n.ID]; ok {
 			members[i].Report, members[i].Missing = &r.Evidence, "failed: "+r.Evidence.Error
+			members[i].Silent = false
 		}
 	}
 	return members, nil

@@ -20,6 +20,8 @@ type Member struct {
 	Late    bool
 	// Asked means that a preview was sent to the node, and Outdated that it is too old for that one.
 	Asked, Outdated bool
+	// Silent means that it counts as present, but has not responded to a preview.
+	Silent bool
 	// Version is the last one that the node had acknowledged when it was asked.
 	Version uint64
 }
@@ -144,7 +146,7 @@ func (a *assessor) watches(zone, host string) bool {
 
 func (a *assessor) add(m *Member) {
 	if m.Missing != "" {
-		a.out.Missing = append(a.out.Missing, MissingNode{m.Name, m.Missing})
+		a.out.Missing = append(a.out.Missing, MissingNode{Node: m.Name, Reason: m.Missing})
 	}
 	if m.Late {
 		a.out.Waiting, a.gaps = true, append(a.gaps, m.Name+" "+m.Missing)

@@ -199,6 +199,7 @@ func ThinBaselines(a *HealthAssessment) (zones []string) {
 type MissingNode struct {
 	Node   string `json:"node"`
 	Reason string `json:"reason"`
+	Silent bool   `json:"-"` // see Member
 }
 
 // RolloutEvidence holds the results of replay, trial and bake. Each is nil until it starts.

@@ -119,3 +119,37 @@ func TestPlainApplyDoesNotStartToQueue(t *testing.T) {
 		}
 	})
 }
+
+func TestPlainApplyIsDirectWhileANodeIsSilent(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startPickyShop(t, 3)
+		f.Nodes[2].Crash()
+		f.succeeds(addHeader)
+		f.matches("apply", "applied v")
+
+		// Once its absence is known, the others can hold a trial.
+		elapse(5 * time.Minute)
+		f.succeeds(breakOrders)
+		f.gdn(exitReverted, "apply")
+	})
+}
+
+func TestPlainApplyOutlastsTheTrialOfAnother(t *testing.T) {
+	for _, first := range []string{"apply", "apply --wait"} {
+		t.Run(first, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				f := startPickyShop(t, 1)
+				f.succeeds("zone create example.org")
+				f.Publish()
+				f.succeeds(addHeader)
+				var trial sync.WaitGroup
+				defer trial.Wait()
+				trial.Go(func() { f.matches(first, "takes the safe path") })
+
+				elapse(2 * time.Second)
+				f.succeeds("record add example.org note TXT 1")
+				f.matches("apply --zone example.org", "applied v")
+			})
+		})
+	}
+}

@@ -29,9 +29,6 @@ func simulate(t *testing.T, test func(*testing.T)) {
 	synctest.Test(t, test)
 }
 
-// letPass advances the time of a simulation, for a test that expects nothing to happen or cannot see when it does.
-func letPass(d time.Duration) { time.Sleep(d) }
-
 // onEachDatabase simulates a test on SQLite. The integration suite runs it on PostgreSQL instead,
 // and in real time, because the server has its own clock.
 func onEachDatabase(t *testing.T, test func(t *testing.T, database rig.Option)) {

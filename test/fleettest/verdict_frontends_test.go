@@ -150,7 +150,7 @@ func throughAPI(v *verdictFleet, e verdictEdit) func([]string) outcome {
 	return func(accept []string) outcome {
 		err := send(accept)
 		if err == nil {
-			letPass(time.Minute) // for a trial
+			elapse(time.Minute) // for a trial
 			return outcome{isDone: true}
 		}
 		refusal, isRefusal := errors.AsType[*client.Error](err)
@@ -250,7 +250,7 @@ func (b browser) fillIn(path, id string, fields, confirm []string) func([]string
 		var isDone bool
 		isDone, page = b.load(path, values)
 		if isDone {
-			letPass(time.Minute) // for a trial
+			elapse(time.Minute) // for a trial
 		}
 		_, content, _ := strings.Cut(page, "<main")
 		return outcome{isDone: isDone, accept: matchesOf(offeredBox, page), text: content[:min(len(content), 3000)]}

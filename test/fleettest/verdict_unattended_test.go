@@ -31,7 +31,7 @@ func TestNothingPublishesAnEffectUnasked(t *testing.T) {
 				}
 
 				v.succeeds("cluster set auto_publish=safe")
-				letPass(2 * time.Minute)
+				elapse(2 * time.Minute)
 				v.wantState(e, false)
 				status, err := v.API.Config(t.Context())
 				v.Must(status, err)
