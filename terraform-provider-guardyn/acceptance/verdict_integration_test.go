@@ -139,6 +139,18 @@ func TestIntegrationApplyKeepsAPause(t *testing.T) {
 			m.run(0, apply, "maintenance = true -> false")
 			visitorGets(http.StatusOK)
 			m.run(0, plan)
+
+			// The configuration ends its own pause, but not the next one.
+			m.write("main.tf", zoneConfig+config("maintenance = true"))
+			m.run(0, apply)
+			visitorGets(http.StatusServiceUnavailable)
+			m.write("main.tf", zoneConfig+config())
+			m.run(0, apply, "maintenance = true -> null")
+			visitorGets(http.StatusOK)
+			f.gdn("site", "set", "www.example.com", "--maintenance", "--now")
+			m.run(0, apply, "No changes")
+			m.run(0, plan)
+			visitorGets(http.StatusServiceUnavailable)
 		})
 	}
 }

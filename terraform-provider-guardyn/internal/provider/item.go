@@ -166,7 +166,8 @@ func (r *itemResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 	planned := attributeValues(req.Plan.Raw)
 	planned["id"] = id
 	if r.typ.canPause() {
-		planPause(planned, config, state)
+		pausedOutside := isPaused(prior) && !ownsPause(ctx, req.Private, prior, &resp.Diagnostics)
+		planPause(planned, config, state, pausedOutside)
 	}
 	if resp.Plan.Raw = tftypes.NewValue(prior.Type(), planned); resp.Plan.Raw.Equal(prior) {
 		return
@@ -181,7 +182,7 @@ func (r *itemResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 		prior = none
 	}
 	if req.Config.Raw.IsFullyKnown() {
-		r.preview(ctx, prior, req.Config.Raw, &resp.Diagnostics)
+		r.preview(ctx, prior, withResume(req.Config.Raw, prior, resp.Plan.Raw), &resp.Diagnostics)
 	}
 }
 
@@ -238,6 +239,7 @@ func (r *itemResource) Create(ctx context.Context, req resource.CreateRequest, r
 	none := tftypes.NewValue(req.Plan.Raw.Type(), nil)
 	if r.publish(ctx, none, req.Config.Raw, &resp.Diagnostics) && r.sameWorkspace(ctx, resp.Private, &resp.Diagnostics) {
 		resp.State.Raw = req.Plan.Raw
+		r.recordPause(ctx, resp.Private, isPaused(req.Config.Raw), &resp.Diagnostics)
 	}
 }
 
@@ -246,8 +248,10 @@ func (r *itemResource) Update(ctx context.Context, req resource.UpdateRequest, r
 	if failed(&resp.Diagnostics, "Invalid "+typeName+"_"+r.name, err) {
 		return
 	}
+	wanted = withResume(wanted, req.State.Raw, req.Plan.Raw)
 	if r.publish(ctx, req.State.Raw, wanted, &resp.Diagnostics) {
 		resp.State.Raw = req.Plan.Raw
+		r.recordPause(ctx, resp.Private, isPaused(wanted), &resp.Diagnostics)
 	}
 }
 
@@ -279,6 +283,8 @@ func (r *itemResource) Read(ctx context.Context, req resource.ReadRequest, resp 
 		state, err := r.refresh(ctx, req.State.Raw)
 		if !failed(&resp.Diagnostics, "Cannot read "+typeName+"_"+r.name, err) {
 			resp.State.Raw = state
+			owns := ownsPause(ctx, resp.Private, req.State.Raw, &resp.Diagnostics) && isPaused(state)
+			r.recordPause(ctx, resp.Private, owns, &resp.Diagnostics)
 		}
 	}
 }

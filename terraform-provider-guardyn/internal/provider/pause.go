@@ -1,8 +1,11 @@
 package provider
 
 import (
+	"context"
 	"maps"
+	"strconv"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
@@ -12,7 +15,7 @@ import (
 
 // An operator who pauses a site does not update its configuration. A site or load balancer without the
 // attribute maintenance therefore keeps its pause. It also keeps the exempt addresses and the retry time
-// of that pause, unless it sets them.
+// of that pause, unless it sets them. Removing the attribute ends only a pause that the configuration made.
 
 const maintenance = "maintenance"
 
@@ -26,7 +29,7 @@ func computePause(attributes map[string]schema.Attribute) {
 		switch a := attributes[name].(type) {
 		case schema.BoolAttribute:
 			a.Computed = true
-			a.Description += " If it is omitted, a pause is kept, with its exempt addresses and retry time."
+			a.Description += " If it is omitted, a pause made outside Terraform is kept, with its exempt addresses and retry time."
 			attributes[name] = a
 		case schema.ListAttribute:
 			a.Computed = true
@@ -38,12 +41,42 @@ func computePause(attributes map[string]schema.Attribute) {
 	}
 }
 
+// ownsPauseKey is the key of the private state that records whether the configuration made the pause.
+const ownsPauseKey = "owns_pause"
+
+func isPaused(v tftypes.Value) bool {
+	return attributeValues(v)[maintenance].Equal(tftypes.NewValue(tftypes.Bool, true))
+}
+
+// ownsPause reports whether a state has a pause that the configuration made. Without a record, any counts.
+func ownsPause(ctx context.Context, private privateState, state tftypes.Value, diags *diag.Diagnostics) bool {
+	recorded, d := private.GetKey(ctx, ownsPauseKey)
+	diags.Append(d...)
+	return isPaused(state) && string(recorded) != "false"
+}
+
+func (r *itemResource) recordPause(ctx context.Context, private privateState, owns bool, diags *diag.Diagnostics) {
+	if r.typ.canPause() {
+		diags.Append(private.SetKey(ctx, ownsPauseKey, []byte(strconv.FormatBool(owns)))...)
+	}
+}
+
+// withResume returns the configuration with maintenance = false, if the plan ends a pause without that.
+func withResume(config, prior, plan tftypes.Value) tftypes.Value {
+	if !isPaused(prior) || !attributeValues(plan)[maintenance].IsNull() {
+		return config
+	}
+	values := attributeValues(config)
+	values[maintenance] = tftypes.NewValue(tftypes.Bool, false)
+	return tftypes.NewValue(config.Type(), values)
+}
+
 // planPause gives the attributes of a pause their planned values. state is empty for a new resource.
-func planPause(planned, config, state map[string]tftypes.Value) {
+func planPause(planned, config, state map[string]tftypes.Value, pausedOutside bool) {
 	if !config[maintenance].IsKnown() { // the apply plans them again
 		return
 	}
-	keepsPause := config[maintenance].IsNull() && state[maintenance].Equal(tftypes.NewValue(tftypes.Bool, true))
+	keepsPause := config[maintenance].IsNull() && pausedOutside
 	for _, name := range pauseAttributes {
 		planned[name] = config[name]
 		if keepsPause && config[name].IsNull() {
