@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/liveedit"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/timeline"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/problem"
 	"github.com/guardyn-edge/guardyn/protocol/remedy"
 )
@@ -26,7 +27,7 @@ func (n *nowEdit) explain(ctx context.Context, err error) error {
 	a := n.a
 	unpublished := []string{client.ChangeFailed, client.ChangeReverted, client.ChangeCancelled}
 	hasEnded := n.change == nil || slices.Contains(unpublished, n.change.State)
-	if missing := n.result.IfUnpublished; missing != "" && hasEnded && !a.JSON {
+	if missing := n.result.IfUnpublished; missing != "" && hasEnded && !a.JSON && !onlyLosesRules(err) {
 		a.Notef("warning: %s; publish it before a private origin, or in the same command\n", missing)
 	}
 	refusal := cmdutil.RefusalOf(err)
@@ -72,6 +73,15 @@ func (n *nowEdit) explain(ctx context.Context, err error) error {
 		return explainChange(err)
 	}
 	return a.ExplainUnavailable(ctx, n.c, err)
+}
+
+// onlyLosesRules reports whether an edit was refused only for the rules that its file removes or changes.
+func onlyLosesRules(err error) bool {
+	effects := StoppingEffects(err).Effects
+	isOther := func(e client.ImpactEffect) bool {
+		return e.Code != evidence.CodeRuleRemoved && e.Code != evidence.CodeRuleOverwritten
+	}
+	return len(effects) > 0 && !slices.ContainsFunc(effects, isOther)
 }
 
 // ExplainUnavailable offers the plain edit if the caller may not publish one.
