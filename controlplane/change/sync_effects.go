@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/exposure"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
 	"github.com/guardyn-edge/guardyn/zone/site"
 	"github.com/guardyn-edge/guardyn/zone/zonediff"
@@ -169,6 +170,10 @@ func (r *reversals) ofRules(phase zone.Phase) {
 		rule, exists := edits[i].After.(zone.Rule)
 		protects := exists && slices.Contains(protectingActions, rule.Action)
 		if !protects || state == zonediff.Live || reported[edits[i].To] {
+			continue
+		}
+		_, isCovered := exposure.CoveringBlock(r.current.Rulesets[phase], edits[i].To, r.next.Rulesets[phase])
+		if isCovered && !edits[i].Moved { // a wider block keeps the edit of a rule, but not its position
 			continue
 		}
 		reported[edits[i].To] = true

@@ -98,9 +98,9 @@ func (h *ZoneHistory) lossesOfSavedRules(ctx context.Context, p model.Principal,
 
 	// What an earlier save has done to a live rule has had its consent.
 	lacking, edited := exposure.RulesLost(live, f.Rules)
-	dropped, _ := exposure.RulesLost(live, saved)
+	dropped, overwritten := exposure.RulesLost(live, saved)
 	lacking = slices.DeleteFunc(lacking, func(r zone.Rule) bool { return exposure.HasRule(dropped, r) })
-	edited = slices.DeleteFunc(edited, func(r zone.Rule) bool { return !exposure.HasRule(saved, r) })
+	edited = slices.DeleteFunc(edited, func(r zone.Rule) bool { return exposure.HasRule(dropped, r) || exposure.HasRule(overwritten, r) })
 	losses, err := h.lossesOfRules(ctx, p, f, lacking, edited)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -20,6 +21,7 @@ const (
 	blockOffice  = "block " + hrIsOffice
 	otherOffice  = `block http.host == "hr.example.com" && ip.src != ip("198.51.100.10")`
 	blockSecrets = `block http.path in ["/.env", "/.git"]`
+	widerOffice  = blockOffice + ` || ip.src == ip("198.51.100.2")`
 	limitLogin   = `rate_limit http.path == "/login"`
 )
 
@@ -134,6 +136,15 @@ var (
 	_ = ruleRows("file has a longer list", "", ruleReplacement{
 		live: ruleFile{blockSecrets}, file: ruleFile{`block http.path in ["/.env", "/.svn", "/.git"]`}, applied: true, after: http.StatusOK,
 	})
+	_ = ruleRows("file widens a block to a list", "", ruleReplacement{
+		live: ruleFile{`block http.path == "/x"`}, file: ruleFile{`block http.path in ["/x", "/y"]`}, after: http.StatusOK,
+	})
+	_ = ruleRows("file widens a colleague's block", "", ruleReplacement{
+		live: ruleFile{blockOffice}, file: ruleFile{widerOffice}, byColleague: true, after: http.StatusForbidden,
+	})
+	_ = ruleRows("file readmits an address to a colleague's block", "rule_overwritten", ruleReplacement{
+		live: ruleFile{blockOffice}, file: ruleFile{blockOffice + ` && ip.src != ip("198.51.100.2")`}, byColleague: true, after: http.StatusForbidden,
+	})
 	_ = ruleRows("file adds to a colleague's rules", "", ruleReplacement{
 		live: ruleFile{blockOffice}, file: ruleFile{blockSecrets, blockOffice}, byColleague: true, after: http.StatusForbidden,
 	})
@@ -141,6 +152,28 @@ var (
 		live: ruleFile{blockOffice, "log true"}, file: ruleFile{blockOffice}, byColleague: true, after: http.StatusForbidden,
 	})
 )
+
+func TestSavedWiderBlockIsNoConsentToChangeIt(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startWiki(t)
+		colleague := f.ownToken()
+		colleague.succeeds(ruleFile{blockOffice}.command(colleague) + " --now")
+		f.succeeds(ruleFile{widerOffice}.command(f))
+		f.isRefused(ruleFile{otherOffice}.command(f), "changed by the file")
+	})
+}
+
+func TestOutdatedFileGetsNoAdviceOnPrivateOrigins(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startWiki(t)
+		f.succeeds(ruleFile{`block http.path == "/x"`}.command(f) + " --now")
+		stdout, stderr := f.gdn(exitError, words(ruleFile{blockSecrets}.command(f)+" --now")...)
+		wantText(t, stdout+stderr, "the file lacks it")
+		if strings.Contains(stderr, "private origin") {
+			t.Errorf("the refusal has unrelated advice:\n%s", stderr)
+		}
+	})
+}
 
 // removedByName removes the same block, but says so.
 func removedByName(v *verdictFleet) verdictEdit {

@@ -88,6 +88,23 @@ func ruleStory(phase, inFile, direct string, before, after int) syncStory {
 	}
 }
 
+const (
+	hrPathBlock      = `{expression: 'http.path == "/hr"', action: block}`
+	widerHRPathBlock = `{expression: 'http.path == "/hr" || ip.src == ip("198.51.100.2")', action: block}`
+	allowPosts       = `{expression: 'http.method == "POST"', action: allow}`
+)
+
+// mergedRuleStory replaces the custom rules directly with some that block /hr. The merged file has next.
+func mergedRuleStory(inFile, direct, next string, after int) syncStory {
+	s := ruleStory("custom", inFile, direct, http.StatusForbidden, after)
+	setRules := s.direct
+	s.direct = func(r *repository, merged *syncStory) {
+		setRules(r, merged)
+		merged.more = rulesInFile("custom", next)
+	}
+	return s
+}
+
 const homeCheck = "settings: {checks: {home: {url: '" + wwwURL + "'}}}"
 
 // checkStory declares the check home directly. The merged file has next.
@@ -152,6 +169,10 @@ var _ = verdictRows(
 		ruleStory("custom", logRule, logRule+", "+fmt.Sprintf(officeRule, 9), http.StatusForbidden, http.StatusOK)),
 	syncRow("a file with an older block", "reverses_protection",
 		ruleStory("custom", fmt.Sprintf(officeRule, 9), fmt.Sprintf(officeRule, 10), http.StatusForbidden, http.StatusForbidden)),
+	syncRow("a file that widens a new block", "", mergedRuleStory(logRule, hrPathBlock, widerHRPathBlock, http.StatusForbidden)),
+	syncRow("a file that narrows a new block", "reverses_protection", mergedRuleStory(logRule, widerHRPathBlock, hrPathBlock, http.StatusForbidden)),
+	syncRow("a file that widens a block behind an allow rule", "reverses_protection",
+		mergedRuleStory(allowPosts, hrPathBlock+", "+allowPosts, allowPosts+", "+widerHRPathBlock, http.StatusForbidden)),
 	syncRow("a file with an older rate limit", "reverses_protection",
 		ruleStory("ratelimit", fmt.Sprintf(limitRule, 100), fmt.Sprintf(limitRule, 10), http.StatusOK, http.StatusOK)),
 	syncRow("a file that raises its own rate limit", "", syncStory{

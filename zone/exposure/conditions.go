@@ -14,6 +14,8 @@ type condition struct {
 	hosts expr.Values
 	paths paths
 	lists map[string]expr.Direction
+	// alternatives is empty if they are unknown.
+	alternatives map[expr.Alternative]bool
 }
 
 // conditions caches by expression, because compiling is slow, and a rollback
@@ -50,7 +52,19 @@ func compile(expression string) condition {
 		return condition{}
 	}
 	need := checked.Need()
-	return condition{hosts: need.Host, paths: slices.Concat(need.Path.Exact, need.Path.Prefixes), lists: expr.ListDirections(checked)}
+	c := condition{hosts: need.Host, paths: slices.Concat(need.Path.Exact, need.Path.Prefixes), lists: expr.ListDirections(checked)}
+	c.alternatives, _ = expr.Alternatives(checked) // without them, c implies nothing
+	return c
+}
+
+// implies reports whether other provably matches every request that c matches.
+func (c condition) implies(other condition) bool {
+	for a := range c.alternatives {
+		if !other.alternatives[a] {
+			return false
+		}
+	}
+	return len(c.alternatives) > 0
 }
 
 // HostsOf returns the names to which a rule is limited, if it lists any.
