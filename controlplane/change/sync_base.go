@@ -23,7 +23,8 @@ type SyncBase map[Item]Value
 
 // HasSyncBase reports whether a SyncBase holds objects of a kind.
 func HasSyncBase(kind string) bool {
-	return kind == kinds.Pool.ID || kind == kinds.LoadBalancer.ID || kind == kinds.TLSHost.ID || startsEmpty(kind)
+	isPartOfSite := kind == kinds.Pool.ID || kind == kinds.LoadBalancer.ID || kind == kinds.TLSHost.ID
+	return isPartOfSite || startsEmpty(kind)
 }
 
 // startsEmpty reports whether the direct edit that creates an object of a kind gives it an empty base.
@@ -79,7 +80,8 @@ func (b SyncBase) NoteDirectEdit(e Edit) {
 	}
 	before, after := e.BasePart(e.Before), e.BasePart(e.After)
 	_, stored := b[e.Item]
-	hasValue := before.Exists() || startsEmpty(e.Kind) || e.Kind == kinds.TLSHost.ID && after.Exists()
+	isUpload := e.Kind == kinds.TLSHost.ID && after.Exists()
+	hasValue := before.Exists() || startsEmpty(e.Kind) || isUpload
 	if !stored && hasValue {
 		b[e.Item] = before
 	}

@@ -27,7 +27,9 @@ func (n *nowEdit) explain(ctx context.Context, err error) error {
 	a := n.a
 	unpublished := []string{client.ChangeFailed, client.ChangeReverted, client.ChangeCancelled}
 	hasEnded := n.change == nil || slices.Contains(unpublished, n.change.State)
-	if missing := n.result.IfUnpublished; missing != "" && hasEnded && !a.JSON && !onlyLosesRules(err) {
+	missing := n.result.IfUnpublished
+	leavesPageOpen := missing != "" && hasEnded && !onlyLosesRules(err)
+	if leavesPageOpen && !a.JSON {
 		a.Notef("warning: %s; publish it before a private origin, or in the same command\n", missing)
 	}
 	refusal := cmdutil.RefusalOf(err)
