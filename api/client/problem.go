@@ -27,7 +27,8 @@ type Problem struct {
 	Cause  string  `json:"cause,omitempty" doc:"The message without its fix, if the two are known apart."`
 	Host   string  `json:"host,omitempty" doc:"The host that a zone's warning concerns, if any."`
 	Remedy *Remedy `json:"remedy,omitzero" doc:"The fix that suits the caller. It is set only in a zone's state, and for the problems of nodes."`
-	Ways   []Way   `json:"ways,omitempty" doc:"The fixes that follow the cause, with their commands."`
+	// Ways is a pointer, so that problems stay comparable.
+	Ways *[]Way `json:"ways,omitempty" doc:"The fixes that follow the cause, with their commands."`
 }
 
 // Way is one way on from a refusal or a problem.

@@ -192,8 +192,9 @@ type ApplyResult struct {
 	// Rollout is the current state of the coordinated rollout, if the request started one.
 	Rollout *Rollout `json:"rollout,omitempty"`
 	// Change is set if the apply went through the queue.
-	Change *Change     `json:"change,omitzero" doc:"The apply's change, if it went through the queue."`
-	Result []Statement `json:"result,omitempty" doc:"What there is to say about a direct publication that made no change. A change or a rollout has its own."`
+	Change *Change `json:"change,omitzero" doc:"The apply's change, if it went through the queue."`
+	// Result is a pointer, so that results stay comparable.
+	Result *[]Statement `json:"result,omitempty" doc:"What there is to say about a direct publication that made no change. A change or a rollout has its own."`
 	// Absent is nil if every node is present.
 	Absent *Absence `json:"absent,omitzero"`
 }
@@ -251,8 +252,9 @@ type RollbackResult struct {
 	RevertedTrial uint64 `json:"reverted_trial,omitzero" doc:"The version whose trial an emergency rollback reverts."`
 	RestoredFrom  uint64 `json:"restored_from,omitzero" doc:"The version that a rollback of single zones returns to, if it is the same for all of them."`
 
-	Change *Change     `json:"change,omitzero" doc:"The rollback's change, if it went through the queue."`
-	Result []Statement `json:"result,omitempty" doc:"What there is to say about a direct publication that made no change. A change or a rollout has its own."`
+	Change *Change `json:"change,omitzero" doc:"The rollback's change, if it went through the queue."`
+	// Result is a pointer, so that results stay comparable.
+	Result *[]Statement `json:"result,omitempty" doc:"What there is to say about a direct publication that made no change. A change or a rollout has its own."`
 	// Absent is nil if every node is present.
 	Absent *Absence `json:"absent,omitzero"`
 }

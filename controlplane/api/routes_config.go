@@ -235,7 +235,7 @@ func (h *Handler) apply(c *call, in client.ApplyRequest) (*client.ApplyResult, e
 	if queued != nil {
 		c.accepted, out.Change = c.accepted || res.Reason == publish.ReasonQueued, changeOf(h.plane.Publish().Changes.Receipt(ctx, c.principal, queued))
 	} else if res.Applied {
-		out.Result = result.OfRequest(res.Version, nil, model.RightsOf(c.principal, true))
+		out.Result = new(result.OfRequest(res.Version, nil, model.RightsOf(c.principal, true)))
 	}
 	return out, nil
 }
@@ -285,7 +285,7 @@ func (h *Handler) rollback(c *call, in client.RollbackRequest) (*client.Rollback
 	if queued != nil {
 		c.accepted, out.Change = c.accepted || !queued.State.Final(), changeOf(h.plane.Publish().Changes.Receipt(ctx, c.principal, queued))
 	} else if res.RolledBack {
-		out.Result = result.OfRequest(res.Version, publish.NotesOf(res), model.RightsOf(c.principal, true))
+		out.Result = new(result.OfRequest(res.Version, publish.NotesOf(res), model.RightsOf(c.principal, true)))
 	}
 	return out, nil
 }

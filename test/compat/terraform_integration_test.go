@@ -75,7 +75,7 @@ func TestIntegrationReleasedProviderPublishes(t *testing.T) {
 
 func TestIntegrationProviderNeedsACurrentControlPlane(t *testing.T) {
 	t.Parallel()
-	g := lastRelease.unpack(t, "terraform").using(lastRelease.binary(t))
+	g := lastRelease.unpack(t, "terraform").using(lastRelease.binary(t)).upgrade(sqliteURL)
 	g.serve(sqliteURL)
 	tofu := g.openTofu(moduleRoot)
 	writeFile(t, g.dir, "text_override.tf", `resource "guardyn_record_set" "txt" { contents = ["upgraded"] }`)

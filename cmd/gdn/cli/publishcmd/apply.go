@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/inspect/describe"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
 )
 
 // ApplyFlags are the flags of gdn apply.
@@ -295,7 +296,7 @@ func (a *Publisher) Publish(ctx context.Context, c *client.Client, f ApplyFlags,
 		})
 	}
 	if a.IsBrief() && result.Applied {
-		res := liveResult{version: result.Version, change: result.Change, ofRequest: result.Result}
+		res := liveResult{version: result.Version, change: result.Change, ofRequest: model.Given(result.Result, nil)}
 		if f.How.wait {
 			return a.waitAndConclude(ctx, c, res, result.Generation, f.How.timeout)
 		}

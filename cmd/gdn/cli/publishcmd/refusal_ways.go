@@ -45,9 +45,9 @@ func separateWays(err error, message string) (causes string, ways []client.Way) 
 	}
 	// A problem's line ends with its editor and workspace, which would spoil a copied command.
 	for _, p := range refusal.Errors {
-		if slices.ContainsFunc(p.Ways, hasCommands) {
+		if p.Ways != nil && slices.ContainsFunc(*p.Ways, hasCommands) {
 			message = strings.Replace(message, p.Message, p.Cause, 1)
-			ways = slices.Concat(ways, p.Ways)
+			ways = slices.Concat(ways, *p.Ways)
 		}
 	}
 	return message, ways

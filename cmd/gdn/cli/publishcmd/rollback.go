@@ -12,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/protocol/remedy"
 )
@@ -237,7 +238,7 @@ func (a *Publisher) followRollback(ctx context.Context, c *client.Client, target
 // concludeRollback prints the brief output of a live rollback, and waits for the nodes if f requests that.
 func (a *Publisher) concludeRollback(ctx context.Context, c *client.Client, target, result *client.RollbackResult, f rollbackFlags) (err error) {
 	a.printRollbackEdits(ctx, c, target, result)
-	res := liveResult{version: result.Version, change: result.Change, rollout: result.Rollout, ofRequest: result.Result}
+	res := liveResult{version: result.Version, change: result.Change, rollout: result.Rollout, ofRequest: model.Given(result.Result, nil)}
 	if f.how.wait {
 		err = a.waitAndConclude(ctx, c, res, result.Generation, f.how.timeout)
 	} else {

@@ -52,7 +52,9 @@ func FindingOf(p client.Problem) Finding {
 	}
 	// The cause names the object in the user's terms.
 	f.Summary, f.Fix = cmp.Or(p.Cause, p.Message), remedy.Offer(*p.Remedy)
-	f.Ways = slices.DeleteFunc(slices.Clone(p.Ways), func(w client.Way) bool { return len(w.Commands) == 0 })
+	if p.Ways != nil {
+		f.Ways = slices.DeleteFunc(slices.Clone(*p.Ways), func(w client.Way) bool { return len(w.Commands) == 0 })
+	}
 	if code := problem.Code(p.Code); code.Declared() {
 		f.Severity = code.Declaration().Severity
 	}
