@@ -132,9 +132,9 @@ func (h *history) now() (all []composition) {
 	if !h.isValid(live) || !h.isValid(edited) {
 		return nil
 	}
-	run := func(leftovers change.Leftovers) (*change.Zone, *change.Reason) {
+	run := func(leftovers change.Leftovers, accepted ...string) (*change.Zone, *change.Reason) {
 		z := &change.Zone{Live: live, Saved: saved, Leftovers: func() (change.Leftovers, error) { return leftovers, nil }}
-		err := publish.RunBesideDrafts(z, &change.ZoneContent{Ops: change.OpsFor(must(change.Between(live, edited)))}, nil, nil)
+		err := publish.RunBesideDrafts(z, &change.ZoneContent{Ops: change.OpsFor(must(change.Between(live, edited)))}, nil, accepted)
 		if why, isRefusal := errors.AsType[*change.Reason](err); isRefusal {
 			return z, why
 		}
@@ -148,6 +148,9 @@ func (h *history) now() (all []composition) {
 	rolledBack := change.Leftovers{}
 	rolledBack.Add(must(change.ValuesAfter(must(change.Between(live, saved)))))
 	z, why := run(rolledBack)
+	if why != nil && len(why.Effects) == 1 { // a new backend lacks a rolled-back protection
+		z, why = run(rolledBack, why.Effects[0].Accept)
+	}
 	if why != nil {
 		panic("a rolled-back value has stopped an edit: " + why.Message)
 	}
