@@ -3,6 +3,7 @@ package doctor_test
 import (
 	"cmp"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -227,6 +228,9 @@ func ruleFaults() []fault {
 			s.gdn(strings.TrimPrefix(fix.Commands[0], "gdn "))
 			s.write("rules.yaml", `rules: [{expression: "true", action: log}]`)
 			fix.Commands = fix.Commands[2:]
+			// Removing a block needs consent.
+			_, _, refusal := s.try(strings.TrimPrefix(fix.Commands[0], "gdn "))
+			fix.Commands[0] += regexp.MustCompile(` --accept=\w+`).FindString(refusal)
 		},
 	}, {
 		name: "rule redirects everyone",
