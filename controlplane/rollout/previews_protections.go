@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/protocol/evidence"
@@ -169,6 +170,8 @@ func ruleMistakes(change Sides, live, next *zone.Zone) (effects []evidence.Impac
 		e := evidence.EditEffect(f.Code, next.Name.String(), next.Name.String(), before, "", identity...)
 
 		switch {
+		case strings.TrimSpace(rule.Expression) == "false": // its author has turned it off
+			continue
 		case f.Code == lint.NeverMatches && exposure.Protects(rule.Action):
 			e.After = "has a test that can never match, so pages may stay public"
 		case f.Code == lint.LiteralVariable:

@@ -116,7 +116,7 @@ func TestIntegrationDraftsAndRollbacks(t *testing.T) {
 
 	// A change that cannot start in time is taken out of the queue.
 	f.gdn("change", "freeze", "-m", "test")
-	m.write("main.tf", siteConfig+rule("", "1 == 2")+`provider "guardyn" { timeout = "3s" }`)
+	m.write("main.tf", siteConfig+rule("", "http.path == '/old'")+`provider "guardyn" { timeout = "3s" }`)
 	m.run(1, apply, "was cancelled while it was queued", "frozen")
 }
 

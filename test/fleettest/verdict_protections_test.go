@@ -213,6 +213,7 @@ var _ = verdictRows(
 
 	verdictRow{name: "a block that never matches", effect: "rule_never_matches", setUp: newRule(`http.path == "/private/*"`, "block", http.StatusOK)},
 	verdictRow{name: "a block that matches", setUp: newRule(`http.path.startsWith("/private/")`, "block", http.StatusForbidden)},
+	verdictRow{name: "a block that is turned off", setUp: newRule("false", "block", http.StatusOK)},
 	verdictRow{name: "a log rule that never matches", setUp: newRule(`http.path == "/private/*"`, "log", http.StatusOK)},
 
 	verdictRow{name: "files with a password of Apache", effect: "htaccess_ignored", setUp: newFiles("private/.htaccess", "AuthType Basic\r\nRequire valid-user\r\n")},

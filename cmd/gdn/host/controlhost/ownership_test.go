@@ -181,7 +181,16 @@ func (m *nameModel) act() {
 			m.withdraw(z.workspace, child)
 		}
 	case 12, 13, 14:
-		m.Must(nil, owner.DeleteZone(ctx, z.name))
+		err := owner.DeleteZone(ctx, z.name)
+		// A transferred zone can have a draft of its former owner.
+		if refusal, ok := errors.AsType[*client.Error](err); ok && len(refusal.Effects) > 0 {
+			var accept []string
+			for _, e := range refusal.Effects {
+				accept = append(accept, e.Accept)
+			}
+			err = owner.DeleteZoneAccepting(ctx, z.name, accept)
+		}
+		m.Must(nil, err)
 		m.did("delete", what, nil)
 		if m.zones = slices.DeleteFunc(m.zones, func(o *modelZone) bool { return o == z }); z.right && m.holderAbove(z.name) == nil {
 			m.reserved[z.name] = z.workspace
