@@ -18,7 +18,7 @@ var messageReaders = map[string]int{
 	"barrier/barriertest/clauses_roster.go":  1,
 	"controlplane/api/routes_ruletest.go":    1, // one validation error on each line
 	"cmd/gdn/cli/publishcmd/change.go":       1, // prints only the first line
-	"cmd/gdn/cli/publishcmd/consent.go":      1, // the cause of an effect is a key, not a sentence
+	"protocol/evidence/finding.go":           1, // the cause of an effect is a key, not a sentence
 	// These leave out a text that another one repeats, and take no meaning from it.
 	"cmd/gdn/cli/publishcmd/impact.go":      1,
 	"cmd/gdn/cli/publishcmd/trial_brief.go": 1,
