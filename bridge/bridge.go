@@ -66,7 +66,7 @@ type Status struct {
 	Sessions []SessionStatus // sorted by id
 	Routes   []RouteStatus   // sorted by id
 	// Loss describes a recent loss that no running session or route accounts for, such as the
-	// messages of a removed route.
+	// messages of a removed route. It also names the file with failed messages that had no dead_letter.
 	Loss string
 }
 

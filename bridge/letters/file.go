@@ -34,11 +34,23 @@ type File struct {
 func Open(path string, b session.Backoff, failed func(letters int, err error), torn func(durable.Torn)) *File {
 	ctx, stop := context.WithCancel(context.Background())
 	f := &File{
-		lines:   durable.Lines{Path: path, Mark: letterMark, Whole: func(line []byte) bool { return jsontext.Value(line).IsValid() }},
+		lines:   linesAt(path),
 		backoff: b, failed: failed, torn: torn, stop: stop, wake: make(chan struct{}, 1),
 	}
 	f.work.Go(func() { f.run(ctx) })
 	return f
+}
+
+func linesAt(path string) durable.Lines {
+	return durable.Lines{Path: path, Mark: letterMark, Whole: func(line []byte) bool { return jsontext.Value(line).IsValid() }}
+}
+
+func appendLine(lines []byte, l Letter) ([]byte, error) {
+	line, err := json.Marshal(l) // Of escaped any invalid UTF-8
+	if err != nil {
+		return nil, fmt.Errorf("dead letter: %w", err)
+	}
+	return append(append(lines, line...), '\n'), nil
 }
 
 // Add queues a letter, and calls done once it is on disk.
@@ -110,11 +122,10 @@ func (f *File) tell(torn durable.Torn) {
 func (f *File) append(ctx context.Context, batch []Letter) error {
 	var lines []byte
 	for _, l := range batch {
-		line, err := json.Marshal(l) // Of escaped any invalid UTF-8
-		if err != nil {
-			return fmt.Errorf("dead letter: %w", err)
+		var err error
+		if lines, err = appendLine(lines, l); err != nil {
+			return err
 		}
-		lines = append(append(lines, line...), '\n')
 	}
 	torn, err := f.lines.Append(ctx, lines)
 	f.tell(torn)

@@ -28,7 +28,7 @@ func (r *Route) refuse(w *work, why error) {
 }
 
 // bury sends an undeliverable message to the dead-letter destination and settles it once it is
-// stored. Without a destination, the message is dropped.
+// stored. Without a destination, it falls back on storeOrDrop.
 func (r *Route) bury(w *work, why error) {
 	reason := why.Error()
 	r.mu.Lock()
@@ -68,10 +68,32 @@ func (r *Route) bury(w *work, why error) {
 		}
 		r.cfg.Dead.Send(out)
 	default:
-		r.cfg.Log.Warn("dropping a permanently rejected message: the route has no dead_letter",
-			"route", r.cfg.Route.ID, "topic", d.Topic, "bytes", len(d.Payload), "reason", reason)
+		r.storeOrDrop(w, reason)
+	}
+}
+
+// storeOrDrop gives a message that no dead-letter destination takes to Config.Store. It drops the message
+// if that fails, because the operator has not chosen to let a disk block the route.
+func (r *Route) storeOrDrop(w *work, reason string) {
+	drop := func(reason string) {
+		r.cfg.Log.Warn("dropping a permanently rejected message",
+			"route", r.cfg.Route.ID, "topic", w.d.Topic, "bytes", len(w.d.Payload), "reason", reason)
 		r.drop(w, reason)
 	}
+	// An HTTP client is told instead, and an oversized message has no payload to send again.
+	if r.cfg.Store == nil || r.reports || w.d.Oversized > 0 {
+		drop(reason)
+		return
+	}
+	r.cfg.Store(letters.Of(w.d, r.cfg.Route.ID, reason, r.cfg.Now()), func(err error) {
+		switch {
+		case err == nil:
+			r.settle(w)
+		case !w.tenure.ended(): // otherwise the message belongs to a successor or the source
+			drop(reason + "; " + err.Error())
+		}
+		r.pump()
+	})
 }
 
 // mayBeDeadLetter reports whether an unknown subscription may have brought back one of the route's
@@ -134,15 +156,13 @@ func (r *Route) mended(torn durable.Torn) {
 	r.cfg.Log.Warn(text, "route", r.cfg.Route.ID, "file", r.cfg.Route.DeadLetter.File, "bytes", torn.Size, "begins", session.Escape(torn.Begin))
 }
 
-// lost drops a message that the dead-letter destination also rejected.
+// lost handles a message that the dead-letter destination also rejected.
 func (r *Route) lost(w *work, reason string, err error) {
 	if w.storedOnTrial { // a revert can still save it
 		r.holdUnstored(w)
 		return
 	}
-	r.cfg.Log.Warn("dropping a permanently rejected message: the dead-letter destination also rejected it",
-		"route", r.cfg.Route.ID, "topic", w.d.Topic, "bytes", len(w.d.Payload), "reason", reason, "error", err)
-	r.drop(w, reason+"; dead letter: "+err.Error())
+	r.storeOrDrop(w, reason+"; dead letter: "+err.Error())
 }
 
 // Abandon logs and drops the messages that no route takes over after a change.

@@ -139,7 +139,7 @@ func (r *Route) failureDetail() string {
 	share, recent := r.shareOf(r.unforgiven(h.marked)), r.unforgiven(h.older).failures()
 	switch {
 	case share-h.share > test.Margin:
-		return fmt.Sprintf("the target rejects %.2f%% of messages, up from %.2f%%: %s", share*100, h.share*100, r.err)
+		return fmt.Sprintf("%.2f%% of messages cannot be delivered, up from %.2f%%: %s", share*100, h.share*100, r.err)
 	case test.Compare(h.baseline.failures().PresumeHealthy(), recent) == verdict.Clear:
 		return describeRise("failed", h.baseline.failures(), recent, r.err)
 	case h.failures >= failureRun && recent.Rate() > test.Margin:
@@ -273,16 +273,23 @@ func (r *Route) Status() bridge.RouteStatus {
 	case pendingAge >= lateAfter:
 		s.Detail = fmt.Sprintf("the target is slower than the source: a backlog of %d messages has waited for up to %s",
 			s.InFlight+s.Waiting, pendingAge.Round(time.Second))
-		if lost := r.loss.Detail(r.cfg.Now()); lost != "" { // a backlog can last, and must not hide that
-			s.Detail += "; " + lost
-		}
+		s.Detail = r.withLoss(s.Detail)
 	case heldAge >= lateAfter:
 		s.Detail = fmt.Sprintf("the trial has held %d messages for up to %s, and releases them when it ends", s.Held, heldAge.Round(time.Second))
 	default:
-		s.Detail = cmp.Or(r.failureDetail(), r.loss.Detail(r.cfg.Now()), r.recentRejection())
+		s.Detail = cmp.Or(r.withLoss(r.failureDetail()), r.recentRejection())
 	}
 	s.Converged = s.Detail == ""
 	return s
+}
+
+// withLoss adds a recent loss to a problem that can last, and must not hide it. The caller must hold r.mu.
+func (r *Route) withLoss(problem string) string {
+	lost := r.loss.Detail(r.cfg.Now())
+	if problem == "" || lost == "" {
+		return problem + lost
+	}
+	return problem + "; " + lost
 }
 
 func describeStall(n int, limit time.Duration) string {

@@ -47,6 +47,9 @@ type Config struct {
 	QueueBytes func() int
 	// SourceQueued counts the bytes in the queues of all routes that share it. It may be nil.
 	SourceQueued *atomic.Int64
+	// Store takes the dead letters that have no other destination, and may be nil. It must not block, and
+	// calls done after one attempt.
+	Store func(l letters.Letter, done func(error))
 }
 
 // Route forwards messages from a source session to a target. Its work runs on the goroutines that
@@ -58,7 +61,7 @@ type Route struct {
 	retry  atomic.Uint64
 	letter *letters.File
 
-	discards   bool // a refused message would be lost
+	discards   bool // a refused message has no dead_letter, so sessions retry doubtful refusals
 	reports    bool // the source tells its client of a dropped message, so that is no loss
 	redelivers bool // the source keeps unsettled messages for the next connection
 	jetStream  bool // the source is a stream

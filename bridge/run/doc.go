@@ -23,7 +23,7 @@ type Options struct {
 	Home    string
 	Secrets session.Secrets
 	// StateDir is where durable MQTT sessions record their subscriptions, so that a later process can
-	// remove obsolete ones. It also takes the dead letters of removed routes that had no file. If it is
+	// remove obsolete ones. It also takes the dead letters that have no other destination. If it is
 	// empty, nothing is recorded.
 	StateDir string
 	// Leases coordinates exclusive sessions. If it is nil, they run without a lease, so no other

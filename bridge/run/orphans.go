@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// orphanFile, in Options.StateDir, has the dead letters of removed routes that had no file.
+	// orphanFile, in Options.StateDir, has the dead letters that have no other destination.
 	orphanFile = "removed-routes.jsonl"
 	// orphanReason is the reason in such a letter.
 	orphanReason = "a change removed its route or subscription"
@@ -56,8 +56,12 @@ func (r *Runner) keepOrphan(route string, d *session.Delivery) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	path, name := o.pathOf[route], strings.TrimSuffix(route, lingerSuffix)
+	owner, repair := "route "+name, "restore the route"
+	if name == "" {
+		owner, repair = "an earlier subscription", `set "route" in each line to a route that reads its topic,`
+	}
 	if path == "" && r.o.StateDir == "" {
-		r.noteLoss(fmt.Sprintf("lost unconfirmed messages of route %s, because %s and it had no dead-letter file", name, orphanReason))
+		r.noteLoss(fmt.Sprintf("lost unconfirmed messages of %s, because %s and it had no dead-letter file", owner, orphanReason))
 		d.Drop(orphanReason)
 		return
 	}
@@ -65,8 +69,8 @@ func (r *Runner) keepOrphan(route string, d *session.Delivery) {
 		// Users do not expect this file, so health points to it.
 		path = filepath.Join(r.o.StateDir, orphanFile)
 		o.kept[name]++
-		r.noteLoss(fmt.Sprintf("a change left %d unconfirmed messages of route %s, which are dead letters in %s; "+
-			"to deliver them, restore the route and run gdn bridge resend", o.kept[name], name, path))
+		r.noteLoss(fmt.Sprintf("a change left %d unconfirmed messages of %s, which are dead letters in %s; "+
+			"to deliver them, %s and run gdn bridge resend", o.kept[name], owner, path, repair))
 	}
 	if o.files[path] == nil {
 		o.files[path] = r.openOrphanFile(path)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -33,11 +34,14 @@ type Runner struct {
 	loops      *loop.Bridge
 	budget     int // bytes; see processBudget
 
-	losing     sync.Mutex // guards the next two fields; lock it last
-	loss       session.LatestLoss
-	lossLogged time.Time
+	losing      sync.Mutex // guards the next four fields; lock it last
+	loss        session.LatestLoss
+	lossLogged  time.Time
+	stored      session.LatestLoss // see noteStored
+	storedCount int
 
 	orphans orphans
+	failed  *letters.Bounded // see storeFailed
 
 	// swapping serializes swaps, including the one that ends an interim document. Lock it first.
 	swapping longLock
@@ -80,6 +84,7 @@ func New(o Options) *Runner {
 	r.budget = processBudget()
 	r.loops = loop.New(r.o.Origin, r.o.Member)
 	r.orphans.pathOf, r.orphans.files, r.orphans.kept = map[string]string{}, map[string]*letters.File{}, map[string]int{}
+	r.failed = letters.NewBounded(filepath.Join(r.o.StateDir, orphanFile))
 	r.swapping, r.balancing = make(longLock, 1), make(longLock, 1)
 	r.claims.changed = make(chan struct{})
 	r.ctx, r.stop = context.WithCancel(context.Background())
@@ -115,9 +120,7 @@ func (r *Runner) Status() bridge.Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := bridge.Status{Digest: r.digest, Sessions: []bridge.SessionStatus{}, Routes: []bridge.RouteStatus{}}
-	r.losing.Lock()
-	s.Loss = r.loss.Detail(r.o.Now())
-	r.losing.Unlock()
+	s.Loss = r.describeLosses()
 	if r.doc == nil {
 		return s
 	}
@@ -259,7 +262,7 @@ func (r *Runner) Stop(ctx context.Context) error {
 		r.noteUnsettled(id, from.Redelivers(), x.Stop())
 	}
 	if n := r.orphans.close(ctx); n > 0 {
-		r.o.Logger.Warn("stopping before the dead letters of a removed route were written", "letters", n)
+		r.o.Logger.Warn("stopping before all dead letters were written", "letters", n)
 	}
 	err := endAll(ctx, sessions)
 	r.mu.Lock()

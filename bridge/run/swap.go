@@ -400,5 +400,8 @@ func (p *prepared) route(d document.Route, previous predecessor) *route.Route {
 	if u := r.sessions[d.DeadLetter.Session]; u != nil {
 		c.Dead, c.DeadTerm = u.s, u.term()
 	}
+	if r.o.StateDir != "" {
+		c.Store = r.storeFailed
+	}
 	return route.New(c)
 }

@@ -9,12 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/bridge/admin"
+	"github.com/guardyn-edge/guardyn/bridge/letters"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/text/newline"
 )
-
-// maxDeadLetterFile is the size of the largest file that gdn bridge resend reads.
-const maxDeadLetterFile = 256 << 20
 
 func (a *Commands) bridgeResendCommand() *cobra.Command {
 	var url string
@@ -31,7 +29,7 @@ A retained letter replaces the target's value, even if that is newer.
 The admin API's token comes from ` + cmdutil.EnvBridgeToken + ` or --token-file.`,
 		Args: cmdutil.Args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			text, name, err := a.ReadText(args[0], maxDeadLetterFile)
+			text, name, err := a.ReadText(args[0], letters.MaxFileBytes)
 			if err != nil {
 				return err
 			}

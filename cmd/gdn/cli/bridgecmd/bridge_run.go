@@ -87,7 +87,7 @@ cannot change anything. See docs/guide/bridge.md to choose a deployment mode.`,
 		"(default: --name)")
 	f.StringVar(&cfg.Listen, "listen", localhost.Default("127.0.0.1:9190"), "listen `ADDRESS` of the admin API (configuration, health and metrics)")
 	f.StringVar(&cfg.StateDir, "state-dir", "./guardyn-bridge", "`DIRECTORY` for the subscriptions of durable "+
-		"sessions, the current and previous configuration, and the messages of removed routes")
+		"sessions, the current and previous configuration, and dead letters without another destination")
 	f.StringVar(&cfg.SecretsDir, "secrets-dir", ".", "base `DIRECTORY` for relative file paths in the document")
 	f.StringVar(&initial, "initial", "", "create the document from `FILE`, at version 1, when the source has none")
 	f.StringVar(&baseline, "baseline-digest", "", "`DIGEST` of the cohort's initial document, from gdn bridge validate")
