@@ -8,7 +8,7 @@ import (
 )
 
 const brokers = `sessions:
-  - {id: m, kind: mqtt, url: "wss://m1"}
+  - {id: m, kind: mqtt, url: "wss://m1", clean_start: true}
   - {id: d, kind: mqtt, url: "mqtt://d1", clean_start: false, session_expiry: 1h}
   - {id: n, kind: nats, url: "nats://n1"}
   - {id: c, kind: nats, url: "nats://c1", mode: core}

@@ -117,8 +117,6 @@ func (j judge) sessionWhy(session, field string) string {
 	switch field {
 	case "kind", "url", "client_id":
 		return "this field identifies a durable source, so changing it would strand the messages queued at the broker; " + advice
-	case "clean_start":
-		return "a clean start discards the messages queued for a durable source; " + advice
 	}
 	return ""
 }

@@ -35,6 +35,9 @@ type Document struct {
 	Bridge   Bridge
 	Sessions []Session
 	Routes   []Route
+
+	// durableByDefault has the no_local field, as written, of each durable session that omits clean_start.
+	durableByDefault map[string]*bool
 }
 
 // Mode selects whether one process or several run the document.
@@ -253,7 +256,7 @@ type Property struct {
 }
 
 // DeadLetter is the destination for messages that the target permanently rejects. If neither
-// Session nor File is set, they are counted, logged and acknowledged.
+// Session nor File is set, the member stores them in its state directory.
 type DeadLetter struct {
 	Session string
 	Topic   topic.Template // used with Session

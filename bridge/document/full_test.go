@@ -32,7 +32,7 @@ sessions:
     exclusive: true
     credentials: file:plant.cred
     tls: {ca: file:ca.pem, certificate: file:c.pem, key: file:k.pem, server_name: broker.example}
-  - {id: cloud, kind: mqtt, url: "mqtt://cloud:1883", client_id: "gdn-{member}"}
+  - {id: cloud, kind: mqtt, url: "mqtt://cloud:1883", client_id: "gdn-{member}", clean_start: true}
   - {id: hook, kind: http, url: "https://hook.example/in?x=1", credentials: file:hook.cred}
   - {id: door, kind: http, listen: "127.0.0.1:8088", tls: {certificate: file:c.pem, key: file:k.pem}}
   - {id: stream, kind: nats, url: "nats://nats", client_id: "bridge {member}", exclusive: false}

@@ -37,7 +37,7 @@ func TestIdentity(t *testing.T) {
 		{
 			"defaults written out",
 			"bridge: {deployment_mode: standalone, shutdown_timeout: 30s, drain_timeout: 30s, log_level: info}\n" +
-				"sessions:\n  - {id: s, kind: mqtt, url: \"mqtt://h:1883\", client_id: gdn-s, protocol: \"5.0\", clean_start: true, session_expiry: 0s, keep_alive: 30s, exclusive: false}\n" +
+				"sessions:\n  - {id: s, kind: mqtt, url: \"mqtt://h:1883\", client_id: gdn-s, protocol: \"5.0\", clean_start: false, session_expiry: 24h, keep_alive: 30s, exclusive: false}\n" +
 				"routes:\n  - {id: r, from: {session: s, topic: a/+, qos: 1}, to: {session: s, topic: \"b/{1}\", qos: 1, retain: keep}, in_flight: 64, health_margin: 1%}\n",
 			true, smallWant,
 		},

@@ -59,7 +59,8 @@ func ParseFor(data []byte, p Process) (*Document, error) {
 // ParseStored is ParseFor for a document that an earlier release may have saved. YAML syntax that
 // silently alters a value, such as a leading "! ", keeps the meaning it had then and is returned as
 // warnings. So are routing loops that went undetected. A durable shared source with an exclusive
-// destination is accepted, and listed by Document.Warnings. Use Parse or ParseFor for new input.
+// destination is accepted, and listed by Document.Warnings. So is a shared source without clean_start,
+// which gets clean sessions. Use Parse or ParseFor for new input.
 func ParseStored(data []byte, p Process) (d *Document, warnings []Problem, err error) {
 	d, err = parse(data, &p, &warnings, func(data []byte) *strictyaml.Document {
 		text, found := strictyaml.ReadLenient(data)

@@ -11,16 +11,17 @@ import (
 
 // Defaults for omitted fields.
 const (
-	DefaultTimeout      = 30 * time.Second // for shutdown_timeout, and drain_timeout up to that value
-	DefaultKeepAlive    = 30 * time.Second
-	DefaultQoS          = 1
-	DefaultInFlight     = 64
-	DefaultHealthMargin = 100 // 1 %
+	DefaultTimeout       = 30 * time.Second // for shutdown_timeout, and drain_timeout up to that value
+	DefaultKeepAlive     = 30 * time.Second
+	DefaultSessionExpiry = 24 * time.Hour
+	DefaultQoS           = 1
+	DefaultInFlight      = 64
+	DefaultHealthMargin  = 100 // 1 %
 )
 
 func (v *validator) document(w wireDocument) *Document {
 	top := place{v: v}
-	d := &Document{Bridge: v.bridge(top.member("bridge"), w.Bridge)}
+	d := &Document{Bridge: v.bridge(top.member("bridge"), w.Bridge), durableByDefault: map[string]*bool{}}
 	sessions := top.member("sessions")
 	if len(w.Sessions) > MaxSessions {
 		sessions.problem("%d sessions exceed the limit of %d", len(w.Sessions), MaxSessions)
@@ -28,6 +29,12 @@ func (v *validator) document(w wireDocument) *Document {
 	ids := map[string]int{}
 	for i, s := range w.Sessions {
 		p := sessions.item(i, s.ID)
+		if value(s.Kind, "") == MQTT && s.CleanStart == nil {
+			s.CleanStart = ptr(v.defaultCleanStart(p, s, w.Routes, d.Bridge.Mode))
+			if !*s.CleanStart {
+				d.durableByDefault[value(s.ID, "")] = s.NoLocal
+			}
+		}
 		if checkID(p.member("id"), s.ID, ids) {
 			d.Sessions = append(d.Sessions, v.session(p, s, d.Bridge.Mode))
 		} else {

@@ -115,8 +115,8 @@ func (v *validator) from(p place, w wireFrom, r *Route, d *Document) (Session, b
 	case w.Share != nil && (*w.Share == "" || len(*w.Share) > MaxTextBytes || strings.ContainsAny(*w.Share, "/+#\x00")):
 		share.problem("%.80q is not a valid group name: use at least one character and none of / + #", *w.Share)
 	case w.Share == nil && s.Kind == MQTT && d.Bridge.Mode == Clustered && !s.Exclusive:
-		share.lacks("every member would receive every message: set \"share\" to a shared subscription group, "+
-			"or make session %s exclusive", s.ID)
+		share.lacks("every member would receive every message: set exclusive: true on session %s, "+
+			"or set \"share\" to a shared subscription group", s.ID)
 	}
 	if w.Stream != nil && (s.Kind != NATS || *w.Stream == "" || strings.ContainsAny(*w.Stream, " .*>/\\\t\r\n")) {
 		p.member("stream").problem("invalid stream %.80q: this field requires a nats session and a valid "+

@@ -187,9 +187,12 @@ const minQueueLimit, maxQueueLimit = 10, 1_000_000_000
 
 func (v *validator) mqtt(p place, w wireSession, s *Session) {
 	s.Protocol = choice(p.member("protocol"), w.Protocol, MQTT5, MQTT311)
-	s.CleanStart = value(w.CleanStart, true)
+	s.CleanStart = *w.CleanStart // the caller has filled in the default
 	s.KeepAlive = time.Duration(value(w.KeepAlive, duration(DefaultKeepAlive)))
 	s.SessionExpiry = time.Duration(value(w.SessionExpiry, 0))
+	if w.SessionExpiry == nil && !s.CleanStart {
+		s.SessionExpiry = DefaultSessionExpiry
+	}
 	within(p.member("keep_alive"), s.KeepAlive, 0, 65535*time.Second)
 	switch n := value(w.QoS2Window, 1); {
 	case w.QoS2Window != nil && s.Protocol != MQTT311:
@@ -212,7 +215,7 @@ func (v *validator) mqtt(p place, w wireSession, s *Session) {
 	}
 	switch {
 	case s.Protocol == MQTT311 && w.SessionExpiry != nil:
-		at.problem("MQTT 3.1.1 has no session expiry: clean_start: false alone keeps the session")
+		at.problem("MQTT 3.1.1 has no session expiry: remove this field, because a durable session lasts until the broker removes it")
 	case s.Protocol == MQTT311 && !s.CleanStart:
 		s.SessionExpiry = NeverExpires
 	case s.CleanStart && s.SessionExpiry > 0:
@@ -220,7 +223,7 @@ func (v *validator) mqtt(p place, w wireSession, s *Session) {
 			"false, or remove this field")
 	case !s.CleanStart && s.SessionExpiry == 0 && !v.missing(at.at):
 		p.member("clean_start").problem("the value false has no effect while the session expires on " +
-			"disconnect: set session_expiry (for example 1h), or remove this field")
+			"disconnect: remove session_expiry, or set clean_start: true")
 	}
 }
 

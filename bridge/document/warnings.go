@@ -38,8 +38,10 @@ func (d *Document) Warnings() []Warning {
 		from, _ := d.Session(r.From.Session)
 		to, _ := d.Session(r.To.Session)
 		route := "routes." + r.ID
-		warn(from.Kind == MQTT && !from.Durable(), "sessions."+from.ID,
-			"this source is not durable, so a disconnect or restart loses messages; set clean_start: false and session_expiry")
+		warn(from.CleanStart && !from.Exclusive && r.From.Share != "", route+".from.share",
+			"a shared source with clean sessions loses messages at a disconnect or crash; use an exclusive session for failover")
+		warn(from.CleanStart && from.Exclusive && d.Bridge.Mode == Clustered && strings.Contains(from.ClientID, Member),
+			"sessions."+from.ID+".client_id", "with "+Member+", the session cannot be durable, so a failover loses messages")
 		if first, shared := firstFrom[from.ID]; !shared {
 			firstFrom[from.ID] = r
 		} else if from.Kind == MQTT && first.To.Session != to.ID {
@@ -73,8 +75,6 @@ func (d *Document) Warnings() []Warning {
 			"only the member that holds the target accepts messages; the others return 404")
 		warn(to.Listen != "", route+".to.session",
 			"an event stream discards messages that no client reads; use it only for observation")
-		warn(r.DeadLetter.IsZero() && from.Kind != HTTP, route+".dead_letter",
-			"not set, so messages that fail permanently are logged and dropped")
 		warn(r.HealthMargin == 100*100 && d.Bridge.Cluster.Rollout == Coordinated, route+".health_margin",
 			"at 100%, rollouts accept a change that drops every message; lower it, and use gdn bridge put --accept for an intended change")
 	}

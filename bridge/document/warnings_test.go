@@ -19,7 +19,6 @@ routes:
 `
 	for want, edits := range map[string][]string{
 		"":                         nil,
-		"sessions.a":               {" clean_start: false, session_expiry: 1h,", ""},
 		"sessions.a.failover_urls": {`//a"`, `//a", failover_urls: ["mqtt://d"]`},
 		"sessions.b.protocol":      {`//b"`, `//b", protocol: "3.1.1"`},
 		"sessions.c.mode":          {`//c"`, `//c", mode: core`, "session: b", "session: c"},
@@ -32,7 +31,6 @@ routes:
 		"routes.r.to.qos":          {"topic: out", "topic: out, qos: 0"},
 		"routes.r.to.session":      {`mqtt, url: "mqtt://b"`, `http, listen: "127.0.0.1:80"`},
 		"sessions.b.will.online":   {`//b"`, `//b", will: {topic: w, retain: true}`},
-		"routes.r.dead_letter":     {`, dead_letter: {file: "file:x"}`, ""},
 		"routes.r.from.session":    {"routes:", "routes:\n" + `  - {id: q, from: {session: a, topic: x}, to: {session: c, topic: x}, dead_letter: {file: "file:x"}}`},
 		"routes.r.health_margin":   {"id: r", "id: r, health_margin: 100%"},
 	} {

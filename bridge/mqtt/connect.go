@@ -26,10 +26,34 @@ func (s *Session) handshake(ctx context.Context, clean bool) (*link, packet, err
 			will.QoS--
 		case refused && ack.reason == packets.ConnackRetainNotSupported && will.Retain:
 			will.Retain = false
+		case !clean && s.mayRefuseDurable(ack, err):
+			return l, ack, fmt.Errorf("%w; %s", err, withoutDurableSessions)
 		default:
 			return l, ack, err
 		}
 	}
+}
+
+const withoutDurableSessions = "only if the broker allows no durable sessions, set clean_start: true"
+
+// mayRefuseDurable reports whether a handshake may have failed because it requested a durable session.
+// MQTT has no code for that, so a broker uses a general one or closes the connection.
+func (s *Session) mayRefuseDurable(ack packet, err error) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err == nil || s.connects > 0 {
+		return false
+	}
+	if ack.kind != connack {
+		return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
+	}
+	switch ack.reason {
+	case packets311.ErrRefusedIDRejected, packets311.ErrRefusedServerUnavailable, packets311.ErrRefusedNotAuthorised,
+		packets.ConnackUnspecifiedError, packets.ConnackProtocolError, packets.ConnackImplementationSpecificError,
+		packets.ConnackNotAuthorized, packets.ConnackQuotaExceeded:
+		return true
+	}
+	return false
 }
 
 func (s *Session) expirySeconds() uint32 { return uint32(s.cfg.Session.SessionExpiry / time.Second) }

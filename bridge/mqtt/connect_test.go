@@ -121,3 +121,30 @@ func TestMessageThatEndsEveryConnectionIsNamed(t *testing.T) {
 		}
 	})
 }
+
+func TestBrokerWithoutDurableSessions(t *testing.T) {
+	for name, respond := range map[string]func(*model){
+		"refuses":        func(m *model) { m.reply(connack<<4, 0, packets.ConnackImplementationSpecificError, 0) },
+		"does not allow": func(m *model) { m.reply(connack<<4, 0, packets.ConnackNotAuthorized, 0) },
+		"hangs up":       func(m *model) { m.reset() },
+	} {
+		for _, clean := range []bool{false, true} {
+			withModel(t, name, func(t *testing.T, m *model) {
+				m.doc.CleanStart = clean
+				m.run(m.newSession())
+				m.greet = func(byte) bool { respond(m); return true }
+				m.settle()
+				if s := m.session.Status(); strings.Contains(s.Detail, "clean_start: true") == clean {
+					t.Errorf("status is %+v", s)
+				}
+			})
+		}
+	}
+	withModel(t, "grants no expiry", func(t *testing.T, m *model) {
+		m.announce = []byte{packets.PropSessionExpiryInterval, 0, 0, 0, 0}
+		m.settle()
+		if s := m.session.Status(); !strings.Contains(s.LastError, "clean_start: true") {
+			t.Errorf("status is %+v", s)
+		}
+	})
+}

@@ -78,8 +78,12 @@ func (s *Session) shortfall() (text string, unsafe bool) {
 	if l.sessionExpiry != nil {
 		if granted := time.Duration(*l.sessionExpiry) * time.Second; granted < requested {
 			unsafe = unsafe || granted == 0 && len(s.subs.all) > 0
+			advice := "lower session_expiry"
+			if granted == 0 {
+				advice = "set clean_start: true"
+			}
 			all = append(all, fmt.Sprintf("the broker stores the session for only %s after a disconnect: "+
-				"raise that limit or lower session_expiry", granted))
+				"raise that limit or %s", granted, advice))
 		}
 	}
 	return strings.Join(all, "; "), unsafe

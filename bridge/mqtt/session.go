@@ -252,7 +252,8 @@ func (s *Session) resume(l *link, ack packet) {
 func (s *Session) checkPresent(present bool) {
 	if s.established && !present && len(s.subs.all) > 0 {
 		detail := "the broker no longer had the durable session, so any messages queued for it " +
-			session.LossPeriod(s.interruptedAt, time.Now()) + " are lost; check session_expiry, and the broker's persistence and queue limits"
+			session.LossPeriod(s.interruptedAt, time.Now()) + " are lost; check session_expiry, and the broker's persistence and queue limits; " +
+			withoutDurableSessions
 		s.lost++
 		s.loss.Note(s.cfg.Now(), detail)
 		s.cfg.Log.Warn(detail, "session", s.cfg.Session.ID)
@@ -260,7 +261,7 @@ func (s *Session) checkPresent(present bool) {
 	s.established = s.cfg.Session.Durable() && len(s.subs.all) > 0
 	if s.interruptedSource {
 		const detail = "the session is not durable, so any messages published while it was disconnected are lost; " +
-			"set clean_start: false and session_expiry"
+			"set clean_start: false"
 		if s.loss.Note(s.cfg.Now(), detail) {
 			s.cfg.Log.Warn(detail, "session", s.cfg.Session.ID)
 		}

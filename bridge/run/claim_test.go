@@ -300,7 +300,7 @@ func TestStandbyLeavesSubscriptionThatAnyOfItsRoutesCannotServe(t *testing.T) {
 		m, n := newStandby(t)
 		m.run(parse(t, `bridge: {deployment_mode: clustered}
 sessions:
-  - {id: a, kind: mqtt, url: "mqtt://source"}
+  - {id: a, kind: mqtt, url: "mqtt://source", clean_start: true}
   - {id: b, kind: mqtt, url: "mqtt://target", exclusive: true}
   - {id: c, kind: mqtt, url: "mqtt://other"}
 routes:

@@ -92,9 +92,10 @@ func (e edit) keepsTopics(recent map[string]time.Duration) bool {
 }
 
 // leavesGap reports whether a durable source is replaced in place by a session that the broker does not
-// know. The old subscription then ends before the new one begins.
+// know. The old subscription then ends before the new one begins. A change to clean_start: true does not
+// count, because it accepts such a gap at every connection.
 func (e edit) leavesGap() bool {
 	was, is := e.wasSource, e.isSource
-	resumes := is.Durable() && is.ClientID == was.ClientID
-	return was.Durable() && was.ID == is.ID && !resumes
+	sameClient := is.Kind == document.MQTT && is.ClientID == was.ClientID
+	return was.Durable() && was.ID == is.ID && !sameClient
 }

@@ -144,7 +144,7 @@ func testExclusiveTarget(t *testing.T, broker startBroker) {
 	a, b := broker(t), broker(t)
 	text := fmt.Sprintf(`bridge: {deployment_mode: clustered, cluster: {members: [m1, m2]}}
 sessions:
-  - {id: a, kind: mqtt, url: %q, client_id: "in-{member}"}
+  - {id: a, kind: mqtt, url: %q, client_id: "in-{member}", clean_start: true}
   - {id: b, kind: mqtt, url: %q, client_id: one, exclusive: true}
 routes:
   - {id: r, from: {session: a, topic: in, share: g}, to: {session: b, topic: out}}

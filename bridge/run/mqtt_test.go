@@ -102,7 +102,7 @@ func testSharedSubscription(t *testing.T, broker startBroker) {
 	a, b := broker(t), broker(t)
 	text := fmt.Sprintf(`bridge: {deployment_mode: clustered, cluster: {members: [m1, m2]}}
 sessions:
-  - {id: a, kind: mqtt, url: %q}
+  - {id: a, kind: mqtt, url: %q, clean_start: true}
   - {id: b, kind: mqtt, url: %q}
 routes:
   - {id: r, from: {session: a, topic: in/#, share: g}, to: {session: b, topic: "out/{1}"}}

@@ -165,7 +165,7 @@ func TestRevertReportsTheGapOfASourceThatIsNotDurable(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			text := cohortDocument("mqtt://source", "mqtt://target")
 			if !durable {
-				text = strings.Replace(text, "clean_start: false, session_expiry: 1h, exclusive: true", `client_id: "{member}"`, 1)
+				text = strings.Replace(text, "clean_start: false, session_expiry: 1h, exclusive: true", `clean_start: true, client_id: "{member}"`, 1)
 				text = strings.NewReplacer("client_id: in, ", "", "topic: in/+", "topic: in/+, share: g").Replace(text)
 			}
 			c := startCohort(t, text, newNetwork())
@@ -251,6 +251,20 @@ func TestChangedRouteWithoutMessages(t *testing.T) {
 					t.Errorf("the notes are %q, want %q", notes, tt.note)
 				}
 			})
+		})
+	}
+}
+
+func TestCohortChangesCleanStartInBothDirections(t *testing.T) {
+	const durable, clean = "clean_start: false, session_expiry: 1h", "clean_start: true"
+	for before, after := range map[string]string{durable: clean, clean: durable} {
+		synctest.Test(t, func(t *testing.T) {
+			text := strings.Replace(cohortDocument("mqtt://source", "mqtt://target"), durable, before, 1)
+			c := startCohort(t, text, newNetwork())
+			if _, err := c.put(0, 1, before, after); err != nil {
+				t.Fatal(err)
+			}
+			c.decided(barrier.Confirmed, "")
 		})
 	}
 }

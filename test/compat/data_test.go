@@ -16,6 +16,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/slotfile"
+	"github.com/guardyn-edge/guardyn/bridge/document"
 )
 
 // volatile lists the JSON fields whose values depend on the clock or the running nodes, or are prose.
@@ -253,16 +254,18 @@ func TestReleasedSlotFiles(t *testing.T) {
 	})
 }
 
-func (g gdn) bridgeDigest(r release) string {
-	writeFile(g.t, g.dir, "full.yaml", readFile(g.t, r.fixtures(), "bridge.yaml"))
-	return decode[object](g.t, g.run("bridge validate full.yaml --json"))["digest"].(string) + "\n"
-}
-
+// The session legacy omits clean_start. A stored normal form states it, with the default of its release.
 func TestReleasedBridgeDocument(t *testing.T) {
 	each(t, releases, func(t *testing.T, r release) {
-		got, want := newGDN(t, current(t)).bridgeDigest(r), readFile(t, r.fixtures(), "bridge-digest.txt")
-		if got != want {
-			t.Errorf("digest = %q, want %q", got, want)
+		text, want := readFile(t, r.fixtures(), "bridge.yaml"), readFile(t, r.fixtures(), "bridge-digest.txt")
+		written, err := document.Parse([]byte(text))
+		check(t, err)
+		stated, err := document.Parse([]byte(strings.Replace(text, "{id: legacy,", "{id: legacy, clean_start: true,", 1)))
+		check(t, err)
+		for _, got := range []document.Digest{stated.Digest(), written.FormerDigest()} {
+			if string(got)+"\n" != want {
+				t.Errorf("digest = %q, want %q", got, want)
+			}
 		}
 	})
 }

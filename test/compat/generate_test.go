@@ -493,3 +493,8 @@ func kill(t testing.TB, pid int) {
 	check(t, err)
 	check(t, process.Kill())
 }
+
+func (g gdn) bridgeDigest(r release) string {
+	writeFile(g.t, g.dir, "full.yaml", readFile(g.t, r.fixtures(), "bridge.yaml"))
+	return decode[object](g.t, g.run("bridge validate full.yaml --json"))["digest"].(string) + "\n"
+}

@@ -28,6 +28,9 @@ const (
 	mqtt311 = `clean_start: false, protocol: "3.1.1"`
 )
 
+// cleanAt returns the fields of an MQTT session that is not durable.
+func cleanAt(addr string) string { return mqttAt(addr) + ", clean_start: true" }
+
 func mqttAt(addr string) string { return fmt.Sprintf(`kind: mqtt, url: "mqtt://%s"`, addr) }
 func natsAt(addr string) string { return fmt.Sprintf(`kind: nats, url: "nats://%s"`, addr) }
 

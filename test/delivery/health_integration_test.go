@@ -5,7 +5,6 @@ package delivery
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
@@ -260,7 +259,7 @@ func TestIntegrationRetainedMessagesAreRestored(t *testing.T) {
 		source, target string
 		stopped        bool
 	}{
-		"default":              {},
+		"clean":                {source: "clean_start: true", target: "clean_start: true"},
 		"durable":              {source: mqtt5, target: mqtt5},
 		"MQTT 3.1.1":           {source: mqtt311, target: mqtt311},
 		"while it was stopped": {source: mqtt5, target: mqtt5, stopped: true},
@@ -312,7 +311,7 @@ func TestIntegrationRestoringKeepsANewerRetainedValue(t *testing.T) {
 	l.apply(`sessions: [{id: a, %s}, {id: b, %s}]
 routes:
   - {id: r1, from: {session: a, topic: "state/#"}, to: {session: b, topic: "{topic}"}}
-  - {id: r2, from: {session: b, topic: "state/#"}, to: {session: a, topic: "{topic}"}}`, mqttAt(a.Addr), mqttAt(link.Addr)).connect()
+  - {id: r2, from: {session: b, topic: "state/#"}, to: {session: a, topic: "{topic}"}}`, cleanAt(a.Addr), cleanAt(link.Addr)).connect()
 	onA, onB := testmosquitto.Dial(t, a.Addr), testmosquitto.Dial(t, b.Addr, "state/#")
 	retain(onA, "state/a", "old")
 	retain(onA, "state/z", "deleted") // Mosquitto sends it after the other
@@ -454,26 +453,24 @@ func (l *ledger) startHost(text string) (h *host.Host, log *logFile, stop func()
 	return h, log, stop
 }
 
-func TestIntegrationRestartLosesNothingUnlessWarned(t *testing.T) {
+func TestIntegrationRestartLosesNothingUnlessClean(t *testing.T) {
 	t.Parallel()
-	for _, durable := range []string{"", mqtt5} {
+	for _, clean := range []string{"clean_start: true", ""} {
 		b, l := mosquitto(t), newLedger(t)
 		link := testmosquitto.NewProxy(t, b.Addr)
 		text := fmt.Sprintf(`sessions: [{id: a, %s, %s}, {id: b, %s}]
-routes: [{id: r, from: {session: a, topic: in}, to: {session: b, topic: out}, %s}]`, mqttAt(link.Addr), durable, mqttAt(b.Addr), deadLetters)
+routes: [{id: r, from: {session: a, topic: in}, to: {session: b, topic: out}, %s}]`, mqttAt(link.Addr), clean, mqttAt(b.Addr), deadLetters)
 		l.fromMQTT(b.Addr, "in")
 		l.watchMQTT(b.Addr, "out")
 		_, _, stop := l.startHost(text)
 		stop()
 		l.send(50)
-		h, log, _ := l.startHost(text)
+		l.startHost(text)
 		l.send(1)
 		until(t, "the last message arrives", func() bool { return strings.Contains(fmt.Sprint(l.arrivals()), "m50") })
-		status, err := json.Marshal(h.Status())
-		check(t, err)
 		lost := len(l.arrivals()) < len(l.sent)
-		if lost != (durable == "") || log.has("not durable") != lost || bytes.Contains(status, []byte("not durable")) != lost {
-			t.Fatalf("%d of %d messages arrived; the status is %s", len(l.arrivals()), len(l.sent), status)
+		if lost != (clean != "") {
+			t.Fatalf("with %q, %d of %d messages arrived", clean, len(l.arrivals()), len(l.sent))
 		}
 		if lost {
 			link.Cut()

@@ -66,7 +66,7 @@ routes:
   - {id: r2, from: {session: b, topic: x/+}, to: {session: a, topic: "{topic}"}}
 `
 	l := newLedger(t)
-	l.apply(twoWay, mqttAt(a.Addr), mqttAt(b.Addr)).connect()
+	l.apply(twoWay, cleanAt(a.Addr), cleanAt(b.Addr)).connect()
 	l.fromMQTT(a.Addr, "x/1")
 	l.watchMQTT(b.Addr, "x/1")
 	l.send(10)
@@ -81,7 +81,7 @@ routes:
 
 	// This route needs the messages that the session itself publishes.
 	const chained = "  - {id: r3, from: {session: b, topic: x/+}, to: {session: b, topic: copy}}"
-	l.apply(twoWay+chained, mqttAt(a.Addr), mqttAt(b.Addr)).connect()
+	l.apply(twoWay+chained, cleanAt(a.Addr), cleanAt(b.Addr)).connect()
 	l.fromMQTT(a.Addr, "x/3")
 	l.watchMQTT(b.Addr, "copy")
 	l.send(10)

@@ -186,7 +186,7 @@ func (r *restoring) newProcess() {
 }
 
 func (r *restoring) run(routes string) {
-	r.apply("sessions: [{id: a, %s}, {id: b, %s}]\nroutes: [%s]", durableAt(r.source.Addr, "a"), mqttAt(r.link.Addr), routes).connect()
+	r.apply("sessions: [{id: a, %s}, {id: b, %s}]\nroutes: [%s]", durableAt(r.source.Addr, "a"), cleanAt(r.link.Addr), routes).connect()
 }
 
 // after runs f, and waits for the end of the restore that it causes.

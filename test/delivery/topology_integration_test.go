@@ -350,7 +350,7 @@ func (w *topology) loseSession() {
 			s.restart(s.options)
 			w.publishThrough(e)
 			cleanStart := newSite(w.t, run.Options{})
-			cleanStart.apply("sessions: [{id: a, %s, client_id: site%d}]", mqttAt(w.nodes[e.from].addr), s.id).connect()
+			cleanStart.apply("sessions: [{id: a, %s, client_id: site%d}]", cleanAt(w.nodes[e.from].addr), s.id).connect()
 			cleanStart.stop()
 			w.apply(s)
 			s.degrades("no longer had the durable session")

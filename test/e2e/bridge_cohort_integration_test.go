@@ -66,7 +66,7 @@ func (d bridgeDoc) text(c *bridgeCohort) string {
 sessions: [
   {id: plant, kind: mqtt, url: "mqtt://%s", client_id: %s, clean_start: false, session_expiry: 1h, exclusive: true, keep_alive: %ds},
   {id: field, kind: mqtt, url: "mqtt://%s", client_id: "gdn-field-{member}", clean_start: false, session_expiry: 1h},
-  {id: cloud, kind: mqtt, url: "mqtt://%s", client_id: "gdn-cloud-{member}", credentials: "file:cloud.cred", keep_alive: %ds}%s
+  {id: cloud, kind: mqtt, url: "mqtt://%s", client_id: "gdn-cloud-{member}", clean_start: true, credentials: "file:cloud.cred", keep_alive: %ds}%s
 ]
 routes: [
   {id: temps, from: {session: plant, topic: "plant/#"}, to: {session: cloud, topic: "t/{1}"}, transform: {properties: {set: {rev: "%d"}}}},

@@ -44,7 +44,7 @@ func (c *bridgeCohort) reloads() {
 	plant, cloud := c.plant.Mark(), c.cloud.Mark()
 	d := c.doc
 	d.rev++
-	d.sessions = `, {id: aux, kind: mqtt, url: "mqtt://` + c.cloudAddr + `", client_id: "gdn-aux-{member}", credentials: "file:cloud.cred"}`
+	d.sessions = `, {id: aux, kind: mqtt, url: "mqtt://` + c.cloudAddr + `", client_id: "gdn-aux-{member}", clean_start: true, credentials: "file:cloud.cred"}`
 	d.routes = `, {id: aux, from: {session: aux, topic: "aux/#", share: g}, to: {session: cloud, topic: "x/{1}"}}`
 	c.roll(c.members[1], d, barrier.Committed)
 	for _, m := range c.members {

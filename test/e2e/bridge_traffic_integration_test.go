@@ -189,7 +189,7 @@ func TestIntegrationBridgeTraffic(t *testing.T) {
 		switch i % 6 {
 		case 0: // the routes alone
 		case 1: // a session and a route more
-			d.sessions = fmt.Sprintf(`, {id: aux, kind: mqtt, url: "mqtt://%s", client_id: "gdn-aux-{member}", credentials: "file:cloud.cred"}`, c.cloudAddr)
+			d.sessions = fmt.Sprintf(`, {id: aux, kind: mqtt, url: "mqtt://%s", client_id: "gdn-aux-{member}", clean_start: true, credentials: "file:cloud.cred"}`, c.cloudAddr)
 			d.routes = `, {id: aux, from: {session: aux, topic: "aux/#", share: g}, to: {session: cloud, topic: "x/{1}"}}`
 		case 2: // the target's session, and from now on with a window
 			d.cloudAlive, d.window = 61-d.cloudAlive, trial

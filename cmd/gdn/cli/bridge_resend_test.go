@@ -31,7 +31,7 @@ func TestBridgeResend(t *testing.T) {
 	defer hook.Close()
 	dir := t.TempDir()
 	document := fmt.Sprintf(`sessions: [{id: a, kind: mqtt, url: "mqtt://127.0.0.1:1"}, {id: b, kind: http, url: %q}]
-routes: [{id: r, from: {session: a, topic: x}, to: {session: b}, dead_letter: {file: "file:dead.jsonl"}}]`, hook.URL+"/letters")
+routes: [{id: r, from: {session: a, topic: x, qos: 0}, to: {session: b}, dead_letter: {file: "file:dead.jsonl"}}]`, hook.URL+"/letters")
 	if err := os.WriteFile(filepath.Join(dir, "bridge.yaml"), []byte(document), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ routes: [{id: r, from: {session: a, topic: x}, to: {session: b}, dead_letter: {f
 	}
 	testwait.Until(t, "the status warns of the source", func() bool {
 		out, _, _ := gdn("", "", "status")
-		return strings.Contains(out, "warning    sessions.a: this source is not durable")
+		return strings.Contains(out, "warning    routes.r.from.qos: the broker does not redeliver")
 	})
 
 	const good, bad = `{"route":"r","topic":"x","qos":1,"text":"süß"}` + "\n", `{"route":"r","topic":"x","qos":1,"text":"bad"}` + "\n"

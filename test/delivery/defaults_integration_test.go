@@ -1,0 +1,89 @@
+//go:build integration
+
+package delivery
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
+)
+
+// shortest is a bridge whose sessions have no settings, with a proxy in front of each broker.
+type shortest struct {
+	*ledger
+	source, target     *testmosquitto.Broker
+	toSource, toTarget *testmosquitto.Proxy
+	protocol           string
+}
+
+func (s shortest) start(sourceFields, moreRoutes string) *ledger {
+	return s.apply(`sessions: [{id: a, %s, protocol: %q, %s}, {id: b, %s, protocol: %[2]q}]
+routes: [{id: r, from: {session: a, topic: in}, to: {session: b, topic: out}}, %[5]s]`,
+		mqttAt(s.toSource.Addr), s.protocol, sourceFields, mqttAt(s.toTarget.Addr), moreRoutes)
+}
+
+func (s shortest) sendWithout(link *testmosquitto.Proxy, n int, beforeRepair func()) {
+	link.Refuse(true)
+	link.Cut()
+	s.send(n)
+	beforeRepair()
+	link.Refuse(false)
+}
+
+func TestIntegrationShortestDocumentLosesNothing(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]func(shortest){
+		"restart": func(s shortest) {
+			s.stop()
+			s.send(50)
+			s.start("", "")
+		},
+		"source is unreachable": func(s shortest) { s.sendWithout(s.toSource, 50, func() {}) },
+		"stop while the target is down": func(s shortest) {
+			s.sendWithout(s.toTarget, 50, s.stop)
+			s.start("", "")
+		},
+		"two-way routes while the target is down": func(s shortest) {
+			s.start("", "{id: z, from: {session: b, topic: command}, to: {session: a, topic: command}}").connect()
+			backlog := 3000
+			if s.protocol == "3.1.1" { // it cannot read ahead, so the source's queue is the limit
+				backlog = 900
+			}
+			s.sendWithout(s.toTarget, backlog, func() {})
+		},
+		"edit of the source": func(s shortest) {
+			s.sendWithout(s.toSource, 50, func() { s.start("keep_alive: 20s", "") })
+		},
+	} {
+		for _, protocol := range []string{"5.0", "3.1.1"} {
+			t.Run(name+" "+protocol, func(t *testing.T) {
+				t.Parallel()
+				s := shortest{ledger: newLedger(t), source: mosquitto(t, defaultQueue), target: mosquitto(t), protocol: protocol}
+				s.toSource, s.toTarget = testmosquitto.NewProxy(t, s.source.Addr), testmosquitto.NewProxy(t, s.target.Addr)
+				s.fromMQTT(s.source.Addr, "in")
+				s.watchMQTT(s.target.Addr, "out")
+				s.start("", "").connect()
+				fault(s)
+				s.balance(outcome{})
+			})
+		}
+	}
+}
+
+func TestIntegrationForbiddenMessagesCanBeSentAgain(t *testing.T) {
+	t.Parallel()
+	l := newLedger(t)
+	rights := filepath.Join(l.dir, "rights")
+	check(t, os.WriteFile(rights, []byte("topic readwrite in/#\ntopic readwrite out/allowed\ntopic readwrite other/#\n"), 0o600))
+	b := mosquitto(t, "acl_file "+rights)
+	l.watchMQTT(b.Addr, "out/allowed")
+	l.watchMQTT(b.Addr, "other/#")
+	l.forward(mqttAt(b.Addr), mqttAt(b.Addr), "topic: in/+", `topic: "out/{1}"`).connect()
+	l.fromMQTT(b.Addr, "in/forbidden")
+	l.send(5)
+	l.fromMQTT(b.Addr, "in/allowed")
+	until(t, "other messages show that these are at fault", func() bool { l.send(1); return l.route().Refused == 5 })
+	l.resendStored(5, func() { l.forward(mqttAt(b.Addr), mqttAt(b.Addr), "topic: in/+", `topic: "other/{1}"`).connect() })
+}
