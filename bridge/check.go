@@ -8,11 +8,15 @@ import (
 )
 
 // Checker evaluates a change of a Runner's document by whether messages still flow. A cohort acts on its
-// findings, and a single bridge reports them. Its methods may be called at any time.
+// findings. A single bridge acts on those of Replay, and reports the others. Its methods may be called at
+// any time.
 type Checker interface {
 	// Check evaluates d before it runs. It may open temporary connections, but sends no messages. It
 	// leaves out what it has not found when ctx ends. The findings in accepted are not problems.
 	Check(ctx context.Context, d *document.Document, purpose Purpose, accepted impact.Set) Findings
+
+	// Replay returns only the problems that Check finds in recent messages. It opens no connection.
+	Replay(ctx context.Context, d *document.Document, accepted impact.Set) []string
 
 	// Observed returns the findings since the latest swap. During a trial they have only notes,
 	// because Runner.Harm reports the problems.

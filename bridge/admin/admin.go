@@ -294,6 +294,7 @@ func fail(w http.ResponseWriter, err error) {
 		p.Status, p.Code, p.Detail, p.Errors = http.StatusUnprocessableEntity, "invalid_document", "the document is not valid; nothing was changed", invalid.Problems
 	case errors.As(err, &refused):
 		p.Status, p.Code, p.Change = http.StatusConflict, "refused", &refused.Change
+		p.Acceptable = refused.Acceptable
 	case errors.As(err, &open):
 		p.Status, p.Code, p.Rollout = http.StatusConflict, "rollout_open", &open.Rollout.Ref
 	case errors.As(err, &version):

@@ -21,6 +21,8 @@ type Problem struct {
 	Change  *document.Change   `json:"change,omitzero"`  // set for refused
 	Rollout *barrier.Ref       `json:"rollout,omitzero"` // set for rollout_open
 	Version *uint64            `json:"version,omitzero"` // the stored version, set for version_changed
+	// Acceptable is set for refused, if the parameter accept can override findings.
+	Acceptable []string `json:"acceptable,omitzero"`
 }
 
 func (p *Problem) Error() string {

@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/impact"
 )
 
-// adviceTimeout limits a check that only warns, because a plan or a change waits for it.
+// adviceTimeout limits a check outside a vote, because a plan or a change waits for it.
 const adviceTimeout = 3 * time.Second
 
 // checked holds what this member found before it applied or accepted a document.
@@ -32,10 +32,10 @@ func (h *Host) check(ctx context.Context, d *document.Document, purpose bridge.P
 }
 
 // advise is check where nothing depends on the result.
-func (h *Host) advise(ctx context.Context, d *document.Document, purpose bridge.Purpose) bridge.Findings {
+func (h *Host) advise(ctx context.Context, d *document.Document, purpose bridge.Purpose, accepted impact.Set) bridge.Findings {
 	limited, cancel := context.WithTimeout(ctx, adviceTimeout)
 	defer cancel()
-	return h.check(limited, d, purpose, "")
+	return h.check(limited, d, purpose, accepted)
 }
 
 // findingsOn returns what this member has found about the running document, before and after its swap.

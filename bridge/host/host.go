@@ -75,6 +75,7 @@ type Host struct {
 	revisions   revisionLog
 	notices     notices
 	checked     atomic.Pointer[checked]
+	admitted    atomic.Pointer[admission]
 	undoing     chan struct{} // holds a value during an undo
 	pendingSave atomic.Pointer[pendingSave]
 
@@ -104,6 +105,7 @@ type sighting struct {
 	verb   verb
 	doc    *document.Document // nil unless the document is valid
 	reason string             // why the document is not running
+	failed barrier.State      // how its rollout has failed, if it has
 }
 
 // New returns a Host. Call Run to start it.

@@ -59,7 +59,7 @@ func (h *Host) Plan(body []byte) (Plan, error) {
 	}
 	p := PlanChange(h.Running(), next)
 	if p.Takes {
-		p.Findings = h.advise(context.Background(), next, bridge.ForPlan)
+		p.Findings = h.advise(context.Background(), next, bridge.ForPlan, "")
 	}
 	return p, nil
 }

@@ -37,6 +37,7 @@ type considered struct {
 	head     barrier.Head
 	retry    bool // the last rollout was aborted only because members were still starting
 	progress progress
+	atStart  bool // want is the document that this process found when it started
 }
 
 // consider decides whether to propose the source's document, and returns a human-readable reason.
@@ -57,16 +58,23 @@ func consider(c considered) (judgement, string) {
 	case c.running == nil || c.pointer != committed:
 		return waiting, "this member is not running the committed document yet"
 	}
-	if ended := ending(c.head, digest, want.Version); ended != nil && !c.retry {
+	if ended := ending(c.head, want); ended != nil && !c.retry {
 		return rejected, fmt.Sprintf("the cohort has %s version %d (generation %d): %s", ended.State, ended.Version, ended.Generation, c.explain(ended))
 	}
-	if !c.shared {
-		switch {
-		case want.Version == committed.Version:
-			return rejected, fmt.Sprintf("version %d was committed with other content: give the document a higher version", want.Version)
-		case want.Version < committed.Version:
-			return behind, fmt.Sprintf("the source has version %d, but version %d is committed", want.Version, committed.Version)
-		}
+	// The store remembers only two outcomes, so a member's own file must exceed every version that was tried.
+	used := usedVersion(c.head)
+	notSavedSince := c.atStart || want.Version == committed.Version
+	switch {
+	case !c.shared && want.Version < used && used == committed.Version:
+		return behind, fmt.Sprintf("the source has version %d, but version %d is committed", want.Version, used)
+	case !c.shared && want.Version < used:
+		return behind, fmt.Sprintf("the source has version %d, but the cohort has since tried version %d: "+
+			"to propose the document, give it a version above %[2]d", want.Version, used)
+	case notSavedSince && barrier.Digest(want.FormerDigest()) == committed.Digest:
+		return rejected, "the document omits clean_start, which now makes sessions durable, but the cohort has committed " +
+			"clean ones: once all members are upgraded, save it again with gdn bridge put"
+	case !c.shared && want.Version == used && !c.retry:
+		return rejected, fmt.Sprintf("version %d was used for other content: give the document a higher version", used)
 	}
 	if class := classify(c.running, want); class.Refused {
 		return rejected, class.Name + ": " + class.Reason
@@ -94,7 +102,7 @@ func (c considered) explain(ended *barrier.Outcome) string {
 
 // ending returns the outcome of the current or previous rollout if it aborted or reverted the given
 // document. Otherwise it returns nil.
-func ending(h barrier.Head, digest barrier.Digest, version uint64) *barrier.Outcome {
+func ending(h barrier.Head, d *document.Document) *barrier.Outcome {
 	var known []barrier.Outcome
 	if ro := h.Rollout; ro != nil {
 		known = append(known, barrier.Outcome{Ref: ro.Ref, Digest: ro.Digest, Version: ro.Version, State: ro.State, Reason: ro.Reason})
@@ -103,7 +111,11 @@ func ending(h barrier.Head, digest barrier.Digest, version uint64) *barrier.Outc
 		known = append(known, *h.Previous)
 	}
 	for _, o := range known {
-		if o.Digest == digest && o.Version == version && (o.State == barrier.Aborted || o.State == barrier.Reverted) {
+		failed := o.State == barrier.Aborted || o.State == barrier.Reverted
+		if !failed || o.Version != d.Version {
+			continue
+		}
+		if digest := document.Digest(o.Digest); digest == d.Digest() || digest == d.FormerDigest() {
 			return &o
 		}
 	}
@@ -166,11 +178,26 @@ func (h *Host) deliberate(ctx context.Context, c *cohort, want *document.Documen
 // makes the proposal stale.
 func (h *Host) judge(c *cohort, want *document.Document, head barrier.Head) (judgement, string, *barrier.Ref) {
 	pointer := c.member.Status().Running
-	j, reason := consider(considered{want, h.cfg.Source.Shared(), h.Running(), pointer, head, c.startup.retries(head.Rollout), h.watched.progress()})
+	j, reason := consider(considered{
+		want: want, shared: h.cfg.Source.Shared(), running: h.Running(), pointer: pointer, head: head,
+		retry: c.startup.retries(head.Rollout), progress: h.watched.progress(), atStart: c.startup.concerns(want),
+	})
+	h.noteFailure(j, ending(head, want))
 	if j != underway {
 		return j, reason, nil
 	}
 	return j, reason, &head.Rollout.Ref
+}
+
+// noteFailure records how the rollout of the source's document has failed. The member's own view of the
+// rollout cannot tell, because it may lag or have moved on.
+func (h *Host) noteFailure(j judgement, ended *barrier.Outcome) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.seen.failed = ""
+	if ended != nil && (j == rejected || j == behind) {
+		h.seen.failed = ended.State
+	}
 }
 
 // sighted returns the document last observed in the source.

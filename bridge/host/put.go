@@ -42,7 +42,6 @@ type PutOptions struct {
 	// cohort.
 	ForReplacement bool
 	// Accept lists the IDs of findings that must not stop this change, as Status.Acceptable has them.
-	// A single bridge needs none.
 	Accept document.List
 }
 
@@ -51,6 +50,8 @@ type PutOptions struct {
 type RefusedError struct {
 	Reason string
 	Change document.Change
+	// Acceptable lists the IDs of the findings in Reason, for PutOptions.Accept.
+	Acceptable []string
 }
 
 func (e *RefusedError) Error() string { return e.Reason }
@@ -59,8 +60,9 @@ func (e *RefusedError) Error() string { return e.Reason }
 // returns the outcome known so far.
 //
 // The document must be valid. Unless o.ForReplacement is set, a running bridge must be able to
-// apply it live, and a standalone bridge must be able to build it. Errors include *document.Error,
-// *RefusedError, *barrier.OpenError, source.ErrVersion, source.ErrMissing and source.ErrExists.
+// apply it live, and a standalone bridge must be able to build it and find no harm to its recent
+// messages. Errors include *document.Error, *RefusedError,
+// *barrier.OpenError, source.ErrVersion, source.ErrMissing and source.ErrExists.
 func (h *Host) Put(ctx context.Context, body []byte, o PutOptions) (Outcome, error) {
 	if (o.IfVersion == nil) != o.Create {
 		return Outcome{}, fmt.Errorf("bridge: set exactly one of PutOptions.IfVersion and PutOptions.Create")
@@ -73,6 +75,12 @@ func (h *Host) Put(ctx context.Context, body []byte, o PutOptions) (Outcome, err
 	if err != nil {
 		return Outcome{}, err
 	}
+	return h.put(ctx, body, d, o, false)
+}
+
+// put is Put for a body that has been parsed into d. No replay refuses an undo, because that would
+// delay a repair, and an undo cannot accept a finding.
+func (h *Host) put(ctx context.Context, body []byte, d *document.Document, o PutOptions, undo bool) (Outcome, error) {
 	accepted, err := impact.NewSet(d, o.Accept.Values())
 	if err != nil {
 		return Outcome{}, &RefusedError{Reason: err.Error()}
@@ -88,6 +96,17 @@ func (h *Host) Put(ctx context.Context, body []byte, o PutOptions) (Outcome, err
 			}
 		}
 	}
+	reloads := RungOf(running) == Standalone && change.Class != document.NoChange && !o.ForReplacement
+	if reloads && !undo {
+		if refused := h.replay(ctx, d, accepted); refused != nil {
+			refused.Change = *change
+			return Outcome{}, refused
+		}
+	}
+	admitted := &admission{d.Digest(), accepted}
+	if reloads {
+		h.admitted.Store(admitted)
+	}
 	rollsOut := RungOf(running).cohort() && change.Class == document.LiveSafe && !o.Create
 	if rollsOut && accepted != "" {
 		if err := h.rollOutAccepted(ctx, body, d, *o.IfVersion, accepted); err != nil {
@@ -97,6 +116,7 @@ func (h *Host) Put(ctx context.Context, body []byte, o PutOptions) (Outcome, err
 	}
 	saved, err := h.save(ctx, body, o)
 	if err != nil {
+		h.admitted.CompareAndSwap(admitted, nil)
 		return Outcome{}, err
 	}
 	return h.outcomeOf(ctx, saved.Version, d, change), nil

@@ -40,6 +40,15 @@ type revision struct {
 	At     time.Time       `json:"at,omitzero"` // when it became final; earlier releases did not record that
 }
 
+// parseRevision parses a document that has run before. It may omit what only a new one must state.
+func (h *Host) parseRevision(r revision) (*document.Document, error) {
+	d, warnings, err := document.ParseStored([]byte(r.Text), h.cfg.Process)
+	if len(warnings) > 0 { // the source would refuse it as a change
+		return document.ParseFor([]byte(r.Text), h.cfg.Process)
+	}
+	return d, err
+}
+
 // revisionLog keeps revisions across restarts.
 type revisionLog struct {
 	mu   sync.Mutex
@@ -86,6 +95,10 @@ func (h *Host) noteFinal(canonical []byte) {
 	}
 	h.revisions.update(func(r *revisions) {
 		if r.Current.Digest == final.Digest {
+			return
+		}
+		if r.Current.Text == final.Text { // an upgrade has changed a default, which no undo can reverse
+			r.Current.Digest = final.Digest
 			return
 		}
 		r.Current, r.Previous = final, r.Current

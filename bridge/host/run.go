@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/impact"
 )
 
 // Phase is the lifecycle state of the process.
@@ -44,13 +45,20 @@ func (h *Host) start(ctx context.Context, d *document.Document) (reason string, 
 	return h.install(ctx, d), nil
 }
 
-// reload applies a change to a standalone bridge, whatever its check finds.
+// reload applies a change to a standalone bridge, unless it harms the recent messages. Other problems
+// only cause warnings.
 func (h *Host) reload(ctx context.Context, d *document.Document) string {
+	var accepted impact.Set
+	if admitted := h.takeAdmission(d); admitted != nil {
+		accepted = admitted.accepted
+	} else if refused := h.replay(ctx, d, ""); refused != nil {
+		return explainRefusedEdit(refused)
+	}
 	purpose := bridge.ForChange
 	if undone := h.revisions.get().Undone; undone.Urgent && undone.recentlyRestored(d.Digest(), h.cfg.Now()) {
 		purpose = bridge.ForUndo
 	}
-	for _, problem := range h.advise(ctx, d, purpose).Problems {
+	for _, problem := range h.advise(ctx, d, purpose, accepted).Problems {
 		h.cfg.Logger.Warn("applying a change that has a problem", "problem", problem)
 	}
 	return h.install(ctx, d)

@@ -9,11 +9,15 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/impact"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
 )
 
 // failureGrace is how long a changed session or a new subscription may keep failing for a reason that
 // could pass. It is short, because a source's queue fills during that time.
 const failureGrace = 5 * time.Second
+
+// correctLogin is the advice for a session that its server has refused.
+const correctLogin = "correct the session's credentials or other connection settings, and save the document again"
 
 // scope is the state before a trial, which tells the change's effects from earlier problems.
 type scope struct {
@@ -101,7 +105,10 @@ func (s *scope) suspects(trial *document.Document, status bridge.Status) (all []
 // returns "". definite means that a retry cannot fix it.
 func (s *scope) failure(x bridge.SessionStatus, changed bool) (problem string, definite bool) {
 	if changed && x.State == bridge.Connecting && x.LastError != "" {
-		return x.Detail, x.Refused
+		if x.Refused {
+			return remedy.Attach(x.Detail, correctLogin), true
+		}
+		return x.Detail, false
 	}
 	for _, sub := range x.Subscriptions {
 		existed := slices.ContainsFunc(s.sessions[x.ID].Subscriptions, func(o bridge.SubscriptionStatus) bool {

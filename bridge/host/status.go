@@ -51,6 +51,7 @@ type SourceStatus struct {
 	Digest     document.Digest `json:"digest,omitzero"` // set if the document is valid
 	Verb       string          `json:"verb"`
 	Reason     string          `json:"reason,omitzero"`
+	Failed     barrier.State   `json:"failed,omitzero"`      // aborted or reverted, if that is how its rollout has ended
 	Pending    bool            `json:"pending"`              // valid, not running and not behind the cohort
 	ObservedAt time.Time       `json:"observed_at,omitzero"` // when this was first seen
 	AnsweredAt time.Time       `json:"answered_at,omitzero"` // when the source last responded
@@ -100,7 +101,7 @@ func (h *Host) Status() Status {
 		Member: h.cfg.Process.MemberID, Rung: h.rung, Phase: h.phase, Ready: h.phase == Active, Degraded: []string{},
 		Source: SourceStatus{
 			Home: h.cfg.Source.String(), State: h.seen.State, Version: h.seen.Stored.Version, Verb: string(h.seen.verb), Reason: h.seen.reason,
-			ObservedAt: h.seen.At,
+			ObservedAt: h.seen.At, Failed: h.seen.failed,
 		},
 	}
 	running, doc, c, b, problem := h.running, h.seen.doc, h.cohort, h.baseline, h.problem
@@ -124,6 +125,7 @@ func (h *Host) Status() Status {
 	if v := judgement(s.Source.Verb); s.Source.Reason != "" && s.Source.Reason != problem && v != underway && v != behind {
 		s.Degraded = append(s.Degraded, "source: "+s.Source.Reason)
 	}
+	s.Acceptable = impact.Offered(s.Source.Reason)
 	if c != nil {
 		s.Rollout = h.rolloutStatus(c.member.Status(), b)
 		if h.watched.emptied() && !s.Rollout.Confirmed.IsZero() {
@@ -132,7 +134,6 @@ func (h *Host) Status() Status {
 				nothingCommitted, s.Rollout.Confirmed)
 		}
 		s.Degraded = append(s.Degraded, s.Rollout.degraded()...)
-		s.Acceptable = impact.Offered(s.Source.Reason)
 		h.watched.progress().addTo(&s)
 	}
 	r := h.cfg.Runner.Status()

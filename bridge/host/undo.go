@@ -112,9 +112,13 @@ func (h *Host) saveAgain(ctx context.Context, s undoState, r revision) (Outcome,
 	if r.Text == "" {
 		return Outcome{}, &RefusedError{Reason: "this member has not run an earlier document: use another member, or save one with gdn bridge put"}
 	}
+	d, err := h.parseRevision(r)
+	if err != nil {
+		return Outcome{}, err
+	}
 	// This comes first, because the reload reads it. It has no effect until the source holds the document.
-	h.revisions.setUndone(undone{Digest: r.Digest, At: s.now, Urgent: !s.pending() && s.urgent()})
-	return h.Put(ctx, []byte(r.Text), PutOptions{IfVersion: &s.stored.Version})
+	h.revisions.setUndone(undone{Digest: d.Digest(), At: s.now, Urgent: !s.pending() && s.urgent()})
+	return h.put(ctx, []byte(r.Text), d, PutOptions{IfVersion: &s.stored.Version}, true)
 }
 
 // resetCopy returns a member's own source to the committed document and version. With a higher

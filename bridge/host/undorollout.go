@@ -59,7 +59,7 @@ func (h *Host) awaitPendingSave(ctx context.Context, p barrier.Pointer) error {
 // rollOutUndo proposes the previous document, and saves it.
 func (h *Host) rollOutUndo(ctx context.Context, s undoState, o UndoOptions) (Outcome, error) {
 	body := []byte(s.last.Previous.Text)
-	d, err := document.ParseFor(body, h.cfg.Process)
+	d, err := h.parseRevision(s.last.Previous)
 	if err != nil {
 		return Outcome{}, err
 	}

@@ -32,8 +32,10 @@ func (h *Host) readUndoState(ctx context.Context) (undoState, error) {
 	reading, stop := context.WithTimeout(ctx, adviceTimeout) // an undo can end a rollout without the source
 	defer stop()
 	s.stored, s.unreadable = h.cfg.Source.Read(reading)
+	var former document.Digest
 	if d, _, invalid := document.ParseStored(s.stored.Body, h.cfg.Process); s.unreadable == nil && invalid == nil {
 		s.saved = d.Digest()
+		former = d.FormerDigest()
 		h.noteDroppedElsewhere(s.saved, s.stored.Version) // the observer may not have seen it yet
 	}
 	s.last = h.revisions.get()
@@ -45,6 +47,9 @@ func (h *Host) readUndoState(ctx context.Context) (undoState, error) {
 	var err error
 	if s.row, err = h.watched.Current(call); err != nil {
 		return s, storeUnreadable(err)
+	}
+	if s.stored.Version == s.row.Committed.Version && former == s.final() {
+		s.saved = former // the source is unchanged, although an upgrade has changed its meaning
 	}
 	if s.row.Rollout != nil {
 		s.rollout = *s.row.Rollout

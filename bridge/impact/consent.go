@@ -34,11 +34,8 @@ const maxFindings = 16
 
 func (k Kind) id(subject string) string { return string(k) + ":" + subject }
 
-// Offer returns the end of the description of a finding about d. A single bridge needs no consent.
-func (k Kind) Offer(d *document.Document, subject string) string {
-	if d.Bridge.Mode != document.Clustered {
-		return ""
-	}
+// Offer returns the end of the description of a finding that stops a change.
+func (k Kind) Offer(subject string) string {
 	return " (ID for put --accept: " + k.id(subject) + ")"
 }
 

@@ -88,7 +88,7 @@ func (r *Route) holdHarm(t *trial, windowFull time.Duration) string {
 	}
 	const ending = "; the trial ends early, because messages wait for it"
 	if slices.ContainsFunc(r.held, func(w *work) bool { return w.filtered }) {
-		return t.describeExcluded(r.cfg.Document, r.cfg.Route.ID) + ending
+		return t.describeExcluded(r.cfg.Route.ID) + ending
 	}
 	if t.broken.Failed == 0 { // the target has refused it, or the previous route would fail too
 		cause := fmt.Sprintf("a message has failed (%.300s)", r.err)

@@ -41,7 +41,7 @@ func (r *Route) Replay(ctx context.Context, d *document.Document, next document.
 		}
 	}
 	if !accepted.Has(impact.Excluded, next.ID) && c.excludesAll(candidate) == verdict.Clear {
-		return fmt.Errorf("route %s: %s", next.ID, c.describeExcluded(d, next.ID))
+		return fmt.Errorf("route %s: %s", next.ID, c.describeExcluded(next.ID))
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -94,8 +94,8 @@ func (c *comparison) describeBroken() string {
 	return fmt.Sprintf("the change makes %d of %d messages fail (%.300v)", c.broken.Failed, c.broken.Total, c.cause)
 }
 
-func (c *comparison) describeExcluded(d *document.Document, route string) string {
-	return fmt.Sprintf("the filter excludes all %d messages that the previous route forwards%s", c.excluded, impact.Excluded.Offer(d, route))
+func (c *comparison) describeExcluded(route string) string {
+	return fmt.Sprintf("the filter excludes all %d messages that the previous route forwards%s", c.excluded, impact.Excluded.Offer(route))
 }
 
 // mayExcludeAll reports whether the document states that the route may forward nothing.

@@ -179,12 +179,12 @@ func (r *Route) Harm(c Criteria) string {
 		return describeStall(stalled, c.StallAfter)
 	case breaksMessages && !t.hasOneOddMessage():
 		return remedy.Attach(t.describeBroken(), correctRoute)
-	case breaksMessages && !keepsFailures: // a confirmation would drop the odd message
+	case breaksMessages && !keepsFailures: // after a confirmation, the odd message might be dropped
 		return remedy.Attach(t.describeBroken(), r.wayToAcceptFailures(t))
 	case suspects > 0 && harmful(before, after):
 		return describeRise("were refused or stalled", before, after, cmp.Or(r.err, "the target has not confirmed them"))
 	case c.Final && t.excludesAll(r.rules) >= verdict.Likely:
-		return t.describeExcluded(r.cfg.Document, r.cfg.Route.ID)
+		return t.describeExcluded(r.cfg.Route.ID)
 	}
 	return r.holdHarm(t, c.WindowFull)
 }

@@ -37,15 +37,7 @@ func (r *Runner) editsTo(d *document.Document, accepted impact.Set) ([]edit, map
 func (r *Runner) Check(ctx context.Context, d *document.Document, purpose bridge.Purpose, accepted impact.Set) (found bridge.Findings) {
 	edits, routes := r.editsTo(d, accepted)
 	if purpose != bridge.ForUndo {
-		for _, e := range edits {
-			switch note, err := r.replay(ctx, e, routes[e.was.ID]); {
-			case ctx.Err() != nil:
-			case err != nil:
-				found.Problems = append(found.Problems, err.Error())
-			case note != "":
-				found.Notes = append(found.Notes, note)
-			}
-		}
+		found = r.replayAll(ctx, edits, routes)
 		found.Problems = append(found.Problems, r.awaitSources(ctx, edits)...)
 	}
 	found.Problems = append(found.Problems, r.tryMoves(ctx, edits, purpose)...)
@@ -62,6 +54,25 @@ func (r *Runner) Check(ctx context.Context, d *document.Document, purpose bridge
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.checked = result
+	return found
+}
+
+// Replay implements bridge.Checker.
+func (r *Runner) Replay(ctx context.Context, d *document.Document, accepted impact.Set) []string {
+	edits, routes := r.editsTo(d, accepted)
+	return r.replayAll(ctx, edits, routes).Problems
+}
+
+func (r *Runner) replayAll(ctx context.Context, edits []edit, routes map[string]*route.Route) (found bridge.Findings) {
+	for _, e := range edits {
+		switch note, err := r.replay(ctx, e, routes[e.was.ID]); {
+		case ctx.Err() != nil:
+		case err != nil:
+			found.Problems = append(found.Problems, err.Error())
+		case note != "":
+			found.Notes = append(found.Notes, note)
+		}
+	}
 	return found
 }
 
@@ -159,7 +170,7 @@ func (r *Runner) replay(ctx context.Context, e edit, running *route.Route) (note
 	mayBeSilent := switchedOff(e.was) || e.accepts(impact.Silent)
 	if len(had) > 0 && !mayBeSilent && !e.keepsTopics(topics) {
 		return "", fmt.Errorf("route %s: from.topic matches none of its recent topics: %s%s",
-			e.is.ID, listTopics(had), impact.Silent.Offer(e.next, e.is.ID))
+			e.is.ID, listTopics(had), impact.Silent.Offer(e.is.ID))
 	}
 	note = r.describeReplay(e, running, recent)
 	dropped := slices.DeleteFunc(had, func(name string) bool { return reads(e.is, name) })
@@ -225,10 +236,14 @@ func (r *Runner) untestable(edits []edit) (problems []string) {
 		isDown := source.State == bridge.Connecting || r.heldByOutsider(source)
 		accepted := e.consents() || e.accepted.Has(impact.Down, source.ID)
 		staysDown := isDown && before == e.isSource
-		if staysDown && !accepted && e.altersRoute() {
-			problems = append(problems, fmt.Sprintf("route %s cannot be tested until its source %s is back: %.200s%s",
-				e.is.ID, source.ID, source.Detail, impact.Down.Offer(e.next, source.ID)))
+		if !staysDown || accepted || !e.altersRoute() {
+			continue
 		}
+		problem := fmt.Sprintf("route %s cannot be tested until its source %s is back: %.200s", e.is.ID, source.ID, source.Detail)
+		if e.next.Bridge.Mode == document.Clustered { // a single bridge only warns
+			problem += impact.Down.Offer(source.ID)
+		}
+		problems = append(problems, problem)
 	}
 	return problems
 }

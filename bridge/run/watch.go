@@ -245,7 +245,7 @@ func (w *watch) offer(kind impact.Kind, x *watchedRoute) string {
 	if !w.onTrial {
 		return ""
 	}
-	return kind.Offer(x.next, x.is.ID)
+	return kind.Offer(x.is.ID)
 }
 
 // missing returns what the route's witness or its lingering predecessor has received in its place.

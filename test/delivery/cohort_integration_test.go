@@ -27,6 +27,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/source/filesource"
+	"github.com/guardyn-edge/guardyn/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/test/support/testcert"
 	"github.com/guardyn-edge/guardyn/test/support/testmosquitto"
 	"github.com/guardyn-edge/guardyn/test/support/testwait"
@@ -318,6 +319,9 @@ func TestIntegrationWrongSourcePasswordLosesNothing(t *testing.T) {
 	t.Logf("reverted after %s: %s", ro.DecidedAt.Sub(ro.ProposedAt), ro.Reason)
 	if !strings.Contains(ro.Reason, "session plant: not connected") || ro.Cause != barrier.ReasonFailed {
 		t.Errorf("the reason is %s", ro.Reason)
+	}
+	if _, advice := remedy.Cut(ro.Reason); !strings.Contains(advice, "credentials") {
+		t.Errorf("the reason lacks the remedy: %s", ro.Reason)
 	}
 	f.check(0)
 }

@@ -32,6 +32,7 @@ func TestBridgePutWaits(t *testing.T) {
 	const (
 		trial    = `"digest": "new", "source": {"version": 2, "verb": "in step"}, "rollout": {"version": 2, "state": "committed", "confirm_pending": true}`
 		refused  = `"digest": "old", "source": {"version": 2, "verb": "refused", "reason": "the cause"}`
+		aborted  = `"digest": "old", "source": {"version": 2, "verb": "%s", "reason": "the cause", "failed": "aborted"}, "rollout": {"version": %d}`
 		previous = `"digest": "old", "source": {"version": 2, "verb": "waits"}, "rollout": {"version": 2, "state": "reverted"}`
 	)
 	for name, tt := range map[string]struct {
@@ -44,6 +45,9 @@ func TestBridgePutWaits(t *testing.T) {
 		"aborted":      {"", refused + `, "rollout": {"version": 2, "state": "aborted"}`, "", 3, "rollout_aborted"},
 		"reverted":     {trial, refused + `, "rollout": {"version": 2, "state": "reverted"}`, "", 4, "rollout_reverted"},
 		"not proposed": {"", refused + `, "rollout": {"version": 1, "state": "reverted"}`, "", 1, "the cause"},
+		"late view":    {"", fmt.Sprintf(aborted, "refused", 1), "", 3, "rollout_aborted"},
+		"next rollout": {"", fmt.Sprintf(aborted, "behind", 3), "1s", 3, "rollout_aborted"},
+		"overtaken":    {"", `"digest": "old", "source": {"version": 2, "verb": "behind", "reason": "the cause"}`, "1s", 1, "the cause"},
 		"not built":    {"", `"digest": "old", "source": {"version": 2, "verb": "reload", "reason": "the cause"}`, "", 1, "the cause"},
 		"superseded":   {"", `"digest": "other", "version": 3, "source": {"version": 3}`, "", 1, "version 3"},
 		"unfinished":   {"", trial + `, "ready": true`, "50ms", 5, "rollout_unfinished"},

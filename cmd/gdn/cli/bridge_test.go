@@ -155,11 +155,11 @@ routes: [{id: r, from: {session: a, topic: in}, to: {session: b, topic: out}}]`,
 		client.Publish("in", `{"c": 1}`)
 	}
 	client.AwaitCount(20)
-	next := strings.Replace(first, "id: r", "id: r, filter: payload.celsius > 0.0", 1)
-	const warning = `warning: route r: the change makes 20 of 20 messages fail`
+	next := strings.Replace(first, "id: r", "id: r, filter: payload.c > 5.0", 1)
+	const warning = `warning: route r: the filter excludes all 20 messages`
 	for _, step := range [][2]string{
-		{"plan -", `\+ routes.r.filter  "payload.celsius > 0.0".*` + warning},
-		{"put - --wait", `applied version 2.*untested.*` + warning + `.*run gdn bridge undo`},
+		{"plan -", `\+ routes.r.filter  "payload.c > 5.0".*` + warning},
+		{"put - --wait --accept=excluded:r", `applied version 2.*untested`},
 		{"undo --wait", `applied version 3`},
 		{"undo --wait", `nothing was changed.*version 3 is the result`},
 		{"undo --again", `saved version 4.*` + warning},

@@ -245,12 +245,14 @@ func (a *Commands) bridgePutCommand() *cobra.Command {
 		Short: "Save and apply a document through a running member",
 		Long: `Save a document to a running member's configuration source. The member applies it or starts a
 coordinated rollout. The document is rejected if it is invalid, cannot be applied to a running
-bridge, or fails to build on the member.
+bridge, or fails to build on the member. A single bridge also rejects one that would lose its recent
+messages.
 
 The version in FILE must match the stored version, which prevents overwriting a concurrent change.
 The document is saved with the next version number.
 
-If a cohort's check stops an intended change, --wait prints the command that accepts the finding.
+If a check stops an intended change, the error has the command that accepts the finding. In a cohort,
+that needs --wait.
 Use --for-replacement for changes that require a new cohort. gdn bridge plan identifies them.` + bridgeExitHelp,
 		Args: cmdutil.Args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -273,6 +275,9 @@ Use --for-replacement for changes that require a new cohort. gdn bridge plan ide
 				match = fmt.Sprintf("%q", fmt.Sprint(d.Version))
 			}
 			out, err := c.PutAccepting(cmd.Context(), data, match, replacement, accepted)
+			if p, ok := errors.AsType[*admin.Problem](err); ok && len(p.Acceptable) > 0 {
+				return a.hintAccept(p, p.Acceptable, nil, nil)
+			}
 			if err != nil && cmd.Flags().Changed("if-match") {
 				return bridgeError(err)
 			}

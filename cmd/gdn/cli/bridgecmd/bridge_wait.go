@@ -177,15 +177,19 @@ func (a *Commands) offerBridgeConsent(err error, s host.Status, version uint64) 
 		return err
 	}
 	flags := []string{"--if-match", fmt.Sprintf(`"%d"`, version)}
-	for _, id := range s.Acceptable {
+	return a.hintAccept(stopped, s.Acceptable, flags, []string{"if-match", "create"})
+}
+
+// hintAccept adds to err the present command with consent to ids, and with flags in place of those in without.
+func (a *Commands) hintAccept(err error, ids, flags, without []string) error {
+	for _, id := range ids {
 		flags = append(flags, "--accept="+id)
 	}
 	condition := remedy.AcceptAll
-	if len(s.Acceptable) == 1 {
+	if len(ids) == 1 {
 		condition = remedy.AcceptOne
 	}
-	command := a.CommandWith(flags, []string{"if-match", "create"})
-	return cmdutil.Hint(stopped, "%s", condition.Run(command))
+	return cmdutil.Hint(err, "%s", condition.Run(a.CommandWith(flags, without)))
 }
 
 // awaitFindings follows a member that has applied the saved document while it still watches the change. s is
@@ -224,18 +228,26 @@ func bridgeOutcome(s host.Status, saved *host.Outcome) (final bool, err error) {
 		source = host.Outcome{Verb: "refused", Reason: "see the members' logs"}
 	case saved.Repeated && r != nil && r.Version == saved.Version && r.Reason != "": // another member's source may hold it
 		source = host.Outcome{Verb: "refused", Reason: r.Reason}
+	case s.Source.Version == saved.Version && source.Verb == "behind": // a later rollout has overtaken it
 	case s.Source.Version < saved.Version || !source.Refused():
 		return false, nil
 	}
 	saved.Verb, saved.Reason = source.Verb, source.Reason
 	cause, advice := remedy.Cut(source.Reason)
 	e := &cmdutil.BridgeWaitError{Exit: cmdutil.ExitError, Message: fmt.Sprintf("version %d was saved, but is not applied: %s", saved.Version, cause)}
+	var state barrier.State
 	switch {
-	case r == nil || r.Version != saved.Version:
-	case r.State == barrier.Aborted:
+	case r != nil && r.Version == saved.Version:
+		state = r.State
+	case s.Source.Version == saved.Version: // the member's view is of an earlier or a later rollout
+		state = s.Source.Failed
+	}
+	switch {
+	case state == barrier.Aborted:
 		e.Code, e.Exit = "rollout_aborted", cmdutil.ExitAborted
-	case r.State == barrier.Reverted:
+	case state == barrier.Reverted:
 		e.Code, e.Exit = "rollout_reverted", cmdutil.ExitReverted
+	case state == "":
 	case r.State != barrier.Confirmed && (r.State != barrier.Committed || r.ConfirmPending):
 		return false, nil // the member's view of the rollout is a moment behind
 	}
