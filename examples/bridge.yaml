@@ -8,7 +8,7 @@ bridge:
     members: [node-a, node-b, node-c]
     confirm_window: 90s
 sessions:
-  - {id: plant, kind: mqtt, url: "mqtts://broker:8883", client_id: gdn-plant, clean_start: false, session_expiry: 1h, queue_limit: 100000, exclusive: true, credentials: "file:plant.cred"}
+  - {id: plant, kind: mqtt, url: "mqtts://broker:8883", client_id: gdn-plant, queue_limit: 100000, exclusive: true, credentials: "file:plant.cred"}
   - {id: cloud, kind: mqtt, url: "mqtt://cloud:1883", client_id: "gdn-{member}"}
 routes:
   - {id: temps, from: {session: plant, topic: "plant/+/temp"}, filter: "has(payload.c) && payload.c > 0.0", to: {session: cloud, topic: "t/{1}"}}

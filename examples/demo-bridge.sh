@@ -35,8 +35,8 @@ bridge:
   drain_timeout: 5s
   cluster: {rollout: coordinated, members: [node-a, node-b, node-c], confirm_window: 14s, soak: 4s}
 sessions:
-  - {id: plant, kind: mqtt, url: "mqtt://$plant", client_id: $2, clean_start: false, session_expiry: 1h, queue_limit: 60000, exclusive: true}
-  - {id: cloud, kind: mqtt, url: "mqtt://$cloud", client_id: "gdn-cloud-{member}"}
+  - {id: plant, kind: mqtt, url: "mqtt://$plant", client_id: $2, queue_limit: 60000, exclusive: true}
+  - {id: cloud, kind: mqtt, url: "mqtt://$cloud", client_id: "gdn-cloud-{member}", clean_start: true}
 routes:
   - {id: temps, from: {session: plant, topic: "plant/+/temp"}, filter: "$3", to: {session: cloud, topic: "t/{1}"}}
 TEXT

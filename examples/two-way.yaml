@@ -1,17 +1,13 @@
 version: 1
 sessions:
-  - {id: plant, kind: mqtt, url: "mqtt://127.0.0.1:11883", client_id: plant-bridge,
-     clean_start: false, session_expiry: 24h, queue_limit: 100000}
-  - {id: cloud, kind: mqtt, url: "mqtt://127.0.0.1:11884", client_id: plant-bridge,
-     clean_start: false, session_expiry: 24h, queue_limit: 100000}
+  - {id: plant, kind: mqtt, url: "mqtt://127.0.0.1:11883", client_id: plant-bridge, queue_limit: 100000}
+  - {id: cloud, kind: mqtt, url: "mqtt://127.0.0.1:11884", client_id: plant-bridge, queue_limit: 100000}
 routes:
   - id: temps
     from: {session: plant, topic: "plant/+/temp"}
     to: {session: cloud, topic: "temps/{1}"}
     in_flight: 100
-    dead_letter: {file: "file:dead.jsonl"}
   - id: commands
     from: {session: cloud, topic: "commands/+"}
     to: {session: plant, topic: "plant/{1}/command"}
     in_flight: 100
-    dead_letter: {file: "file:dead.jsonl"}

@@ -48,6 +48,9 @@ func TestIntegrationGuideDrills(t *testing.T) {
 	}
 }
 
+// guideQueueLimit is the setting that the guide adds to its first document.
+const guideQueueLimit = "queue_limit: 100000"
+
 // guideFile returns what the guide shows as the content of an example.
 func guideFile(t *testing.T, name string) string {
 	guide := readFile(t, "../../docs/guide", "bridge.md")
@@ -188,10 +191,12 @@ var outageCases = map[string]outageCase{
 // configure starts the brokers, and prepares the document and the process.
 func (c outageCase) configure(s *guideSite) {
 	s.body = guideFile(s.t, cmp.Or(c.file, "two-brokers.yaml"))
+	if c.file == "" && !c.defaultQueue {
+		s.body = strings.ReplaceAll(s.body, "kind: mqtt", "kind: mqtt, "+guideQueueLimit)
+	}
 	config := guideFile(s.t, "mosquitto.conf")
 	if c.defaultQueue {
 		config = "max_queued_messages 1000\n"
-		s.body = strings.ReplaceAll(s.body, "    queue_limit: 100000\n", "")
 	}
 	if !c.statistics {
 		writeFile(s.t, s.dir, "acl", "topic readwrite #\n")
@@ -329,12 +334,13 @@ var trialCases = map[string]trialCase{
 	"unguarded":           {rate: 800, odd: 200, replace: append([]string{"has(payload.c) && ", ""}, oldProtocol...), reverted: true},
 }
 
-var oldProtocol = []string{"session_expiry: 24h", `protocol: "3.1.1"`}
+var oldProtocol = []string{guideQueueLimit, guideQueueLimit + `, protocol: "3.1.1"`}
 
 func (c trialCase) drill(s *guideSite) {
 	s.startBrokers(guideFile(s.t, "mosquitto.conf"))
-	exclusive := []string{"kind: mqtt\n", "kind: mqtt\n    exclusive: true\n"}
-	s.body = strings.NewReplacer(slices.Concat(exclusive, c.replace)...).Replace(guideFile(s.t, "two-brokers.yaml"))
+	s.body = strings.ReplaceAll(guideFile(s.t, "two-brokers.yaml"), "kind: mqtt", "kind: mqtt, exclusive: true, "+guideQueueLimit)
+	s.body += "    filter: has(payload.c) && payload.c > 0.0\n    dead_letter: {file: \"file:dead.jsonl\"}\n"
+	s.body = strings.NewReplacer(c.replace...).Replace(s.body)
 	s.body = strings.Replace(s.body, "filter:", "#filter:", 1)
 	s.start(s.source.Addr, s.target.Addr, "confirm_window: 3m, soak: 20s")
 	publish := func(d time.Duration) {
