@@ -40,8 +40,9 @@ func (d *Document) Warnings() []Warning {
 		route := "routes." + r.ID
 		warn(from.CleanStart && !from.Exclusive && r.From.Share != "", route+".from.share",
 			"a shared source with clean sessions loses messages at a disconnect or crash; use an exclusive session for failover")
-		warn(from.CleanStart && from.Exclusive && d.Bridge.Mode == Clustered && strings.Contains(from.ClientID, Member),
-			"sessions."+from.ID+".client_id", "with "+Member+", the session cannot be durable, so a failover loses messages")
+		failsOver := from.Exclusive && d.Bridge.Mode == Clustered
+		warn(failsOver && from.Kind == MQTT && strings.Contains(from.ClientID, Member), "sessions."+from.ID+".client_id",
+			"with "+Member+", the session cannot be durable, so a failover loses messages")
 		if first, shared := firstFrom[from.ID]; !shared {
 			firstFrom[from.ID] = r
 		} else if from.Kind == MQTT && first.To.Session != to.ID {
