@@ -48,13 +48,13 @@ func (r editResult) String() string {
 }
 
 // TestIntegrationBridgeDrills saves each edit under traffic, on one bridge and on three members, with this
-// build and with two releases. Its cases mostly wait, so run it with -parallel 12.
+// build and with the last release. Its cases mostly wait, so run it with -parallel 12.
 func TestIntegrationBridgeDrills(t *testing.T) {
 	builds := []struct{ name, binary string }{
 		{"this build", current(t)}, {lastRelease.String(), lastRelease.binary(t)},
 	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(table, "EDIT\tMEMBERS\t%s\t%s\t%s\n", builds[0].name, builds[1].name, builds[2].name)
+	fmt.Fprintf(table, "EDIT\tMEMBERS\t%s\t%s\n", builds[0].name, builds[1].name)
 	var rows []func()
 	for i, e := range slices.Concat(harmfulEdits, ordinaryEdits) {
 		for _, size := range []int{1, 3} {
@@ -69,7 +69,7 @@ func TestIntegrationBridgeDrills(t *testing.T) {
 				if results[0] == nil {
 					return
 				}
-				fmt.Fprintf(table, "%s\t%d\t%v\t%v\t%v\n", e.name, size, results[0], results[1], results[2])
+				fmt.Fprintf(table, "%s\t%d\t%v\t%v\n", e.name, size, results[0], results[1])
 				if !results[0].acceptable(i < len(harmfulEdits), results[1:]) {
 					t.Errorf("%s on %d: %v", e.name, size, results)
 				}
