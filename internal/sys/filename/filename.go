@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/guardyn-edge/guardyn/internal/text/lazyregexp"
 )
 
 // MaxDirectory limits the path of a directory, in bytes.
@@ -58,4 +60,23 @@ func IsPHP(name string) bool {
 		return true
 	}
 	return false
+}
+
+// backupSuffix matches what editors and people append to the name of a copy.
+var backupSuffix = lazyregexp.New(`(?i)([~#]|[._-](bak|backup|old|orig|save|swp|[0-9~]))[0-9.~_-]*$`)
+
+// IsPHPSource is like IsPHP, but includes copies such as config.php.bak and config.php~. A page or an
+// archive such as function.php.html or tool.php.zip is no copy.
+func IsPHPSource(name string) bool {
+	if !strings.Contains(strings.ToLower(name), ".ph") { // spares most files the pattern
+		return false
+	}
+	for !IsPHP(name) {
+		suffix := backupSuffix().FindString(name)
+		if suffix == "" {
+			return false
+		}
+		name = strings.TrimSuffix(name, suffix)
+	}
+	return true
 }

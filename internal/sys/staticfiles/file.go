@@ -87,9 +87,12 @@ func (s *Store) describe(f *File, name string, info fs.FileInfo) (err error) {
 func TypeOf(name string) string { return mediaTypes[strings.ToLower(path.Ext(name))] }
 
 // IsForVisitors reports whether a file has the extension of a page, an asset, a document or a medium.
-// Logs, dumps, databases and keys do not.
+// Logs, dumps, databases and keys do not, even if gzip or logrotate has compressed them.
 func IsForVisitors(name string) bool {
 	extension := strings.ToLower(strings.TrimPrefix(path.Ext(name), "."))
+	if extension == "gz" {
+		return IsForVisitors(name[:len(name)-len(".gz")])
+	}
 	return TypeOf(name) != "" || slices.Contains(downloads, extension)
 }
 

@@ -122,7 +122,7 @@ func (d *directory) open(resolved string) (*os.File, error) {
 	if !filename.Public(resolved) {
 		return nil, fs.ErrNotExist
 	}
-	if filename.IsPHP(resolved) { // also as a fallback, an error page or the target of a link
+	if filename.IsPHPSource(resolved) { // also as a fallback, an error page or the target of a link
 		return nil, ErrPHP
 	}
 	// Without O_NONBLOCK, opening a named pipe would wait for its writer.
