@@ -114,6 +114,7 @@ type Decision struct {
 	// authorization is the visitor's header, which a rule may replace.
 	authorization []string
 	fallbackAuth  []*rules.Rule // see FallbackAuth
+	formatAuth    []*rules.Rule // see guardFormats
 	fallsBack     bool          // set by RequireFallbackAuth
 }
 
@@ -164,6 +165,7 @@ func Decide(d *Decision, z *edge.Zone, r *Request, o Observer) {
 	}
 	if d.site != nil {
 		d.selectSiteBackend()
+		d.guardFormats(r)
 		if d.Fixed == nil {
 			d.editRequest(r)
 		}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/edge/sites"
-	"github.com/guardyn-edge/guardyn/zone/filepaths"
 )
 
 // appendAuth appends the site's authentication that a request still needs in order to read the given
@@ -24,12 +23,16 @@ import (
 // paths is not empty. lifted holds the guards that the visitor's public prefix lifts, and may hold nil.
 func (d *Decision) appendAuth(needed []*rules.Rule, paths []string, lifted ...*sites.Guard) []*rules.Rule {
 	for _, g := range d.site.Guards(make([]*sites.Guard, 0, maxAuthRules), paths[0], paths[1:]) {
-		rule := g.Rule(http.Header{"Authorization": d.authorization})
+		rule := d.ruleOf(g)
 		if !slices.Contains(lifted, g) && !slices.Contains(d.Auth, rule) {
 			needed = append(needed, rule)
 		}
 	}
 	return needed
+}
+
+func (d *Decision) ruleOf(g *sites.Guard) *rules.Rule {
+	return g.Rule(http.Header{"Authorization": d.authorization})
 }
 
 // guardTarget requires the authentication of everything that r's present target can stand for.
@@ -40,9 +43,6 @@ func (d *Decision) guardTarget(r *Request, readings []string, lifted *sites.Guar
 	}
 	paths := append(make([]string, 0, 4), r.Path)
 	paths = append(paths, readings...)
-	if d.route.Files != nil && len(d.site.Config.Paths) > 0 {
-		paths = d.appendImpliedFiles(paths, r)
-	}
 	if prefix := d.route.Strip; !sites.Under(r.Path, prefix) {
 		// A rewrite has left the stripped prefix, but the backend stays the same. What the backend of /api
 		// calls /keys is the site's /api/keys.
@@ -54,8 +54,8 @@ func (d *Decision) guardTarget(r *Request, readings []string, lifted *sites.Guar
 	if len(d.site.Config.Paths) == 0 { // all paths then have the same guard
 		return
 	}
-	if names := d.appendPHPNames(paths, r)[len(paths):]; len(names) > 0 {
-		d.guardPHPNames(names, lifted)
+	for _, path := range paths {
+		d.guardOtherNames(r, path, lifted)
 	}
 }
 
@@ -63,20 +63,6 @@ func (d *Decision) requireAuthOf(paths []string, lifted ...*sites.Guard) {
 	for _, rule := range d.appendAuth(make([]*rules.Rule, 0, maxAuthRules), paths, lifted...) {
 		d.requireAuth(rule)
 	}
-}
-
-// appendImpliedFiles appends the files that may be served in place of the one that r names.
-func (d *Decision) appendImpliedFiles(paths []string, r *Request) []string {
-	directory, hasSlash := strings.CutSuffix(r.Path, "/")
-	if hasSlash || VisitsDirectory(r) {
-		for _, index := range filepaths.IndexFiles {
-			paths = append(paths, directory+"/"+index)
-		}
-	}
-	if !hasSlash && d.route.Files.CleanURLs {
-		paths = append(paths, r.Path+filepaths.PageExtension)
-	}
-	return paths
 }
 
 // VisitsDirectory reports whether the visitor's path ends in a slash, which a rewrite may have removed.

@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/sites"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/balancer"
+	"github.com/guardyn-edge/guardyn/zone/filepaths"
 )
 
 // SiteOf returns the site whose options apply to host, or nil. A proxied CNAME reaches the origins
@@ -65,7 +66,7 @@ func (d *Decision) enterSite(r *Request) {
 	s := d.site
 	d.route = s.Route(r.Path)
 	d.responseRoute = d.route
-	r.FrontScript = d.frontScript()
+	r.Serving = filepaths.Serving{Files: d.route.Files, PHP: d.route.PHP, Strip: d.route.Strip, IsDirectory: VisitsDirectory(r)}
 	d.Buffer, d.Timeouts, d.OriginTimeout = d.route.Buffer, s.Config.Timeouts, d.route.OriginTimeout
 	sent, _ := r.ForwardedParts()
 	readings := s.ReadingsOn(d.route, r.Path, sent)
@@ -88,7 +89,7 @@ func (d *Decision) enterSite(r *Request) {
 	d.guardTarget(r, readings, nil) // a public prefix exempts a path only if it covers every reading
 	d.Fixed = s.Response(r.Path)
 	if d.Fixed == nil {
-		d.Fixed = d.refusalOfShortName(r)
+		d.Fixed = s.Refusal(r.Path, &r.Serving)
 	}
 }
 

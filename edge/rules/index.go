@@ -16,7 +16,14 @@ import (
 type index struct {
 	n                  int
 	host, method, path table
+	// named holds the rules that see other names, by their paths in lower case.
+	named table
+	// longestNamed is the length of the longest of those paths, or 0 if there are none.
+	longestNamed int
 }
+
+// usualWords is the size of a bitset for the default ceiling of rules.
+const usualWords = 8
 
 // bitset has a bit for each rule of a phase.
 type bitset []uint64
@@ -39,7 +46,7 @@ type prefix struct {
 }
 
 // newIndex builds an index. It returns nil if no rule constrains the host, method or path.
-func newIndex(needs []expr.Need) *index {
+func newIndex(rules []Rule, needs []expr.Need) *index {
 	if !slices.ContainsFunc(needs, func(n expr.Need) bool { return n.Host.Some || n.Method.Some || n.Path.Some }) {
 		return nil
 	}
@@ -47,7 +54,36 @@ func newIndex(needs []expr.Need) *index {
 	x.host = newTable(needs, func(n *expr.Need) *expr.Values { return &n.Host })
 	x.method = newTable(needs, func(n *expr.Need) *expr.Values { return &n.Method })
 	x.path = newTable(needs, func(n *expr.Need) *expr.Values { return &n.Path })
+	x.indexNamed(rules)
 	return x
+}
+
+func (x *index) indexNamed(rules []Rule) {
+	lower := func(paths []string) (all []string) {
+		for _, path := range paths {
+			all = append(all, string(appendLower(nil, path)))
+			x.longestNamed = max(x.longestNamed, len(path))
+		}
+		return all
+	}
+	needs := make([]expr.Need, len(rules))
+	for i := range rules {
+		needs[i].Path.Some = true
+		if n := rules[i].naming; n != nil {
+			needs[i].Path.Exact, needs[i].Path.Prefixes = lower(n.paths.Exact), lower(n.paths.Prefixes)
+		}
+	}
+	x.named = newTable(needs, func(n *expr.Need) *expr.Values { return &n.Path })
+}
+
+func appendLower(to []byte, text string) []byte {
+	for _, c := range []byte(text) {
+		if 'A' <= c && c <= 'Z' {
+			c += 'a' - 'A'
+		}
+		to = append(to, c)
+	}
+	return to
 }
 
 func newTable(needs []expr.Need, of func(*expr.Need) *expr.Values) table {
@@ -83,7 +119,7 @@ func newTable(needs []expr.Need, of func(*expr.Need) *expr.Values) table {
 		}
 	}
 	for text, rules := range t.exact {
-		rules.or(t.beginning(text))
+		rules.or(beginning(&t, text))
 	}
 	return t
 }
@@ -97,26 +133,26 @@ func add(to map[string]bitset, value string, words, rule int) {
 	b.set(rule)
 }
 
-// of returns the rules that could match value.
-func (t *table) of(value string) bitset {
+// lookUp returns the rules that could match value.
+func lookUp[T string | []byte](t *table, value T) bitset {
 	if len(t.exact) > 0 {
-		if b, ok := t.exact[value]; ok {
+		if b, ok := t.exact[string(value)]; ok {
 			return b
 		}
 	}
-	return t.beginning(value)
+	return beginning(t, value)
 }
 
 // beginning returns the rules for the longest prefix of value, which include those of shorter
 // prefixes.
-func (t *table) beginning(value string) bitset {
+func beginning[T string | []byte](t *table, value T) bitset {
 	if len(t.prefixes) == 0 {
 		return t.any
 	}
 	// The longest match is the last prefix that sorts at or before value, or one of its parents.
-	at := sort.Search(len(t.prefixes), func(i int) bool { return t.prefixes[i].text > value }) - 1
+	at := sort.Search(len(t.prefixes), func(i int) bool { return t.prefixes[i].text > string(value) }) - 1
 	for ; at >= 0; at = t.prefixes[at].parent {
-		if strings.HasPrefix(value, t.prefixes[at].text) {
+		if text := t.prefixes[at].text; len(value) >= len(text) && string(value[:len(text)]) == text {
 			return t.prefixes[at].rules
 		}
 	}
@@ -133,20 +169,40 @@ func (b bitset) or(other bitset) {
 
 // candidates holds the rules that could match a request in its current state.
 type candidates struct {
-	x                  *index
+	n                  int
 	host, method, path bitset
-	rewrites           int
 }
 
-func (x *index) candidates(r *Request) candidates {
-	return candidates{x, x.host.of(r.seen.Host), x.method.of(r.seen.Method), x.pathCandidates(r), r.rewrites}
+// candidates may store a part of its result in buffer.
+func (x *index) candidates(buffer bitset, r *Request) candidates {
+	return candidates{x.n, lookUp(&x.host, r.seen.Host), lookUp(&x.method, r.seen.Method), x.pathCandidates(buffer, r)}
+}
+
+// pathCandidates returns the rules that could match any reading or other name of the path.
+func (x *index) pathCandidates(buffer bitset, r *Request) bitset {
+	rules := append(buffer, lookUp(&x.path, r.seen.Path)...)
+	if x.longestNamed > 0 {
+		lower := make([]byte, 0, 128)
+		for _, name := range r.pathNames() {
+			// One more byte tells a path from a longer one that begins with it.
+			start := name.Path[:min(len(name.Path), x.longestNamed+1)]
+			rules.or(lookUp(&x.named, appendLower(lower, start)))
+		}
+	}
+	if r.readings == nil {
+		return rules
+	}
+	for _, path := range r.readings.paths {
+		rules.or(lookUp(&x.path, path))
+	}
+	for i := 0; i < x.n && !r.readings.complete; i++ {
+		rules.set(i)
+	}
+	return rules
 }
 
 // next returns the first candidate at or after i, or the number of rules if no candidate remains.
-func (c *candidates) next(r *Request, i int) int {
-	if c.rewrites != r.rewrites {
-		c.path, c.rewrites = c.x.pathCandidates(r), r.rewrites
-	}
+func (c *candidates) next(i int) int {
 	for w := i / 64; w < len(c.host); w++ {
 		word := c.host[w] & c.method[w] & c.path[w]
 		if w == i/64 {
@@ -156,5 +212,5 @@ func (c *candidates) next(r *Request, i int) int {
 			return w*64 + bits.TrailingZeros64(word)
 		}
 	}
-	return c.x.n
+	return c.n
 }

@@ -32,6 +32,7 @@ type compiled struct {
 	lookups  []expr.Comparison // of the URL or host in lists
 	constant *bool
 	need     expr.Need
+	pathUse  expr.PathUse
 
 	readsTarget, readsParameters, decodesLiterals bool
 	// For string expressions: the string literals, and the request headers that are read.
@@ -84,7 +85,7 @@ func (p *Programs) compile(text string, want expr.Kind) (compiled, error) {
 	}
 	c = compiled{kind: want, condition: condition{program: program}, lists: checked.Lists, constant: checked.Constant, need: checked.Need()}
 	if want == expr.Bool {
-		c.direct = checked.Direct()
+		c.direct, c.pathUse = checked.Direct(), checked.PathUse()
 	} else {
 		c.literals, c.headers = checked.Literals(), checked.Headers()
 	}

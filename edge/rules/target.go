@@ -6,7 +6,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
-	"github.com/guardyn-edge/guardyn/zone/filepaths"
 )
 
 // SetTarget parses the request target and the Host header as the client sent them. r.Host must
@@ -62,10 +61,7 @@ func (r *Request) RewriteTarget(target string) error {
 }
 
 func (r *Request) rewrite(t requesttarget.Target) {
-	// A rule that leads /shop to /app.php/shop has named the application's front script.
-	if script, _, ok := filepaths.SplitScript(t.Path); ok && r.FrontScript != "" && !strings.Contains(r.Path, script) {
-		r.FrontScript = script
-	}
+	r.Serving.Rewrite(r.Path, t.Path)
 	r.Target, r.Path, r.Query = t.Forwarded, t.Path, t.Query
 	r.show(t.Path, t.Query)
 	r.findReadings()

@@ -113,7 +113,11 @@ func (s *simulation) Matched(rule *rules.Rule) {
 		s.next++
 		if o.Phase == rule.Phase && o.Rule == rule.Index+1 {
 			o.State = "matched"
-			if does := s.describe(rule); s.fits(does) {
+			does := s.describe(rule)
+			if names := rule.OtherNames(&s.request.Request); names != nil {
+				does += "; the path is another name of " + names[0]
+			}
+			if s.fits(does) {
 				o.Does = does
 			}
 			return

@@ -108,18 +108,60 @@ func (s *Site) Guards(all []*Guard, path string, readings []string) []*Guard {
 
 // setGuard applies the authentication of r's own prefix.
 func (s *Site) setGuard(r *Route, o zone.PathOptions) {
+	if o.Auth == nil && !o.Public {
+		return
+	}
+	r.authPrefix = r.Prefix
+	if replacesWithoutScript(r.Prefix, o) {
+		r.Replaced = append(slices.Clip(r.Replaced), cmp.Or(r.guard, r.Lifted))
+	}
 	switch {
 	case o.Auth != nil:
 		r.guard, r.Lifted = s.compileGuard(r.Prefix, o.Auth), nil
 		r.PublicPrefix = ""
 		s.guardFilesBeside(r)
+		s.ownGuards = append(s.ownGuards, prefixGuard{r.Prefix, r.guard})
 		if short, ok := filepaths.ShortPrefix(s.Config, r.Prefix); ok {
 			s.shortGuards = append(s.shortGuards, prefixGuard{short, r.guard})
+			s.ownGuards = append(s.ownGuards, prefixGuard{short, r.guard})
 		}
 	case o.Public:
 		r.guard, r.Lifted = nil, cmp.Or(r.guard, r.Lifted)
 		r.PublicPrefix = r.Prefix
 	}
+}
+
+// replacesWithoutScript reports whether a prefix has index.php in it, and replaces what it would inherit
+// under its short name too. A public /index.php alone does not, because every page has a name below it.
+func replacesWithoutScript(prefix string, o zone.PathOptions) bool {
+	if o.Auth != nil {
+		prefix += "/page"
+	}
+	_, namesPage := filepaths.WithoutFrontScript(prefix)
+	return namesPage
+}
+
+// GuardsAt returns the guards that are set on exactly path, in any case.
+func (s *Site) GuardsAt(path string) (all []*Guard) {
+	path = requesttarget.DecodePath(path)
+	for _, own := range s.ownGuards {
+		if strings.EqualFold(path, requesttarget.DecodePath(own.prefix)) {
+			all = append(all, own.guard)
+		}
+	}
+	return all
+}
+
+// Overrides reports whether g is set on a shorter name of the prefix that decides who may read the route.
+// A public /app.js thus needs no password of /app, and neither does one with its own users.
+func (r *Route) Overrides(g *Guard) bool { return slices.Contains(r.overridden, g) }
+
+// overriddenBy returns the guards of the shorter names of a prefix. All guards must be compiled.
+func (s *Site) overriddenBy(prefix string) (all []*Guard) {
+	for _, name := range new(filepaths.Serving).AppendNames(nil, prefix, filepaths.Shorter|filepaths.WithoutFormat) {
+		all = append(all, s.GuardsAt(name.Path)...)
+	}
+	return all
 }
 
 // guardFilesBeside extends the guard of a prefix such as /handbook to the files from which that path is

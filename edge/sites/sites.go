@@ -16,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/balancer"
 	"github.com/guardyn-edge/guardyn/zone/feature"
+	"github.com/guardyn-edge/guardyn/zone/filepaths"
 	"github.com/guardyn-edge/guardyn/zone/guards"
 )
 
@@ -42,10 +43,13 @@ type Site struct {
 	prefixes  []*Route // longest first
 	protected bool     // some route has a guard
 	responses map[string]*rules.Rule
+	refusals  filepaths.Refusals
 	// fileGuards holds the guards of a protected prefix's siblings, such as /a.html, by foldPath.
 	fileGuards map[string][]*Guard
 	// shortGuards holds the guard of a prefix such as /index.php/admin, with its other name /admin.
 	shortGuards []prefixGuard
+	// ownGuards holds those, and the guard of every prefix that sets one.
+	ownGuards []prefixGuard
 }
 
 // Route holds the options of a site or of one of its prefixes, including those that it inherits.
@@ -73,8 +77,12 @@ type Route struct {
 	Lifted *Guard
 	// PublicPrefix is the prefix that has made the route public, or "".
 	PublicPrefix string
+	// Replaced holds the guards that prefixes with index.php in them would otherwise inherit.
+	Replaced []*Guard
 
-	guard *Guard // nil if the route is public
+	guard      *Guard   // nil if the route is public
+	authPrefix string   // the prefix that sets the guard or makes the route public, if any
+	overridden []*Guard // see Overrides
 }
 
 // Redirect sends the clients of another name to a site.
@@ -137,7 +145,9 @@ func compileSite(host string, b zone.LoadBalancer) *Site {
 	s.root.FallbackPath = s.fallbackPath(&s.root)
 	for _, r := range s.prefixes {
 		r.FallbackPath = s.fallbackPath(r)
+		r.overridden = s.overriddenBy(r.authPrefix)
 	}
+	s.refusals = filepaths.RefusalsOf(b)
 	s.responses = make(map[string]*rules.Rule, len(b.Responses))
 	for path, r := range b.Responses {
 		name := guards.FixedResponseName(host, path)
@@ -276,6 +286,14 @@ func (s *Site) ReadingsOn(r *Route, path, sent string) []string {
 
 // Response returns the fixed response for a path in normal form, or nil.
 func (s *Site) Response(path string) *rules.Rule { return s.responses[path] }
+
+// Refusal returns the fixed error of another name of a path in normal form, or nil.
+func (s *Site) Refusal(path string, serving *filepaths.Serving) *rules.Rule {
+	if refused, ok := s.refusals.Covering(path, serving); ok {
+		return s.responses[refused]
+	}
+	return nil
+}
 
 // Under reports whether path begins with the whole segments of prefix.
 func Under(path, prefix string) bool {

@@ -10,36 +10,43 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// namesRig serves the same pages from a PHP application or from an origin.
+// namesRig serves the same pages from a PHP application, an origin or a directory.
 type namesRig struct {
 	*node
 	t             *testing.T
 	php, origin   func(...func(*zone.Zone)) *zone.Zone
-	refusesAnyone string // an authentication service
+	files         func(fallback string, edits ...func(*zone.Zone)) *zone.Zone // with clean URLs
+	refusesAnyone string                                                      // an authentication service
 }
 
 func startNamesRig(t *testing.T) *namesRig {
 	root := t.TempDir()
-	writeTree(t, root, "/index.php", "/a.php", "/remote.php", "/lib/javascript.php")
+	writeTree(t, root, "/index.php", "/a.php", "/remote.php", "/lib/javascript.php", "/cron/index.php", "/static/app.js")
+	writeTree(t, root, "/index.html", "/private/index.html", "/plan.html", "/report.json", "/report.json.gz", "/app.js")
 	fpm, o := namesScripts(listenUntilCleanup(t, "tcp", "127.0.0.1:0")), startOrigin(t)
 	service := listenUntilCleanup(t, "tcp", "127.0.0.1:0")
 	go http.Serve(service, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))
 	return &namesRig{
 		node: startNode(t, allowFiles(root)), t: t, refusesAnyone: service.Addr().String(),
 		php: func(edits ...func(*zone.Zone)) *zone.Zone {
-			return phpZone(fpm, zone.PHP{Root: root, Scripts: []string{"/lib"}}, edits...)
+			return phpZone(fpm, zone.PHP{Root: root, Scripts: []string{"/lib", "/cron"}, Static: []string{"/static"}}, edits...)
 		},
 		origin: func(edits ...func(*zone.Zone)) *zone.Zone { return site(o.address(), edits...) },
+		files: func(fallback string, edits ...func(*zone.Zone)) *zone.Zone {
+			cleanURLs := options(func(b *zone.LoadBalancer) { b.Files.CleanURLs = true })
+			return site(o.address(), append([]func(*zone.Zone){servesFiles(root, fallback), cleanURLs}, edits...)...)
+		},
 	}
 }
 
 // want requests the targets in their order. Each is written as PATH=STATUS.
-func (r *namesRig) want(name string, z *zone.Zone, targets string) {
+func (r *namesRig) want(name string, z *zone.Zone, targets string, lines ...string) {
 	r.t.Helper()
 	r.publish(z)
 	for pair := range strings.FieldsSeq(targets) {
-		target, want, _ := strings.Cut(pair, "=")
-		if got := fmt.Sprint(r.get(target).status); got != want {
+		end := strings.LastIndexByte(pair, '=')
+		target, want := pair[:end], pair[end+1:]
+		if got := fmt.Sprint(r.get(target, lines...).status); got != want {
 			r.t.Errorf("%s: %s returns %s, want %s", name, target, got, want)
 		}
 	}
@@ -87,7 +94,7 @@ func TestRefusalsCoverTheLongNamesOfPHP(t *testing.T) {
 	toScript := rule(zone.PhaseTransformRequest, `!http.path.startsWith("/a.php")`, zone.ActionRewrite, zone.Parameters{PathExpression: `"/a.php" + http.path`})
 	withoutQuery := rule(zone.PhaseTransformRequest, `http.query != ""`, zone.ActionRewrite, zone.Parameters{PathExpression: `http.path`})
 	r.want("another front script", r.php(toScript, withoutQuery, blocks(`http.path == "/a.php"`)), "/shop=200 /a.php/x=403 /a.php/x?q=403")
-	r.want("an origin", r.origin(closed, blocks(`http.path == "/admin"`)), "/index.php/admin=200 /a.php/x=200")
+	r.want("an origin", r.origin(closed, blocks(`http.path == "/admin"`)), "/index.php/admin=403 /a.php/x=403 /index.php/gone=200")
 }
 
 func TestPasswordCoversTheLongNameOnEveryBackend(t *testing.T) {
@@ -109,9 +116,9 @@ func TestPasswordCoversTheLongNameOnEveryBackend(t *testing.T) {
 	r.want("PHP", r.php(exempt), "/index.php/Maintenance=401")
 	shared := paths(ann, pathOptions{"/index.php/share": {Public: true}})
 	r.want("origin", r.origin(shared), "/index.php/share/a=200")
-	r.want("PHP", r.php(shared), "/index.php/share/a=401")
+	r.want("PHP", r.php(shared), "/index.php/share/a=200")
 	service, signIn := namedPool("auth", r.refusesAnyone), paths(nil, pathOptions{"/admin": {Auth: &zone.Auth{Pool: "auth", Path: "/"}}})
-	r.want("origin", r.origin(service, signIn), "/admin=401 /index.php/admin=200")
+	r.want("origin", r.origin(service, signIn), "/admin=401 /index.php/admin=401")
 	r.want("PHP", r.php(service, signIn), "/index.php/admin=401")
 	front := paths(ann, pathOptions{"/index.php": {Public: true}})
 	r.want("PHP", r.php(front), "/index.php=200 /index.php/a=401")

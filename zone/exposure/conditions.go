@@ -92,7 +92,8 @@ type paths []string
 // overlap reports whether one request may concern both. It ignores case, and finds one path anywhere in
 // the other, because an origin may read /index.php/Admin as /admin, and a stripped /keys is /api/keys.
 func (p paths) overlap(other paths) bool {
-	for _, a := range p {
+	other = other.withShortNames()
+	for _, a := range p.withShortNames() {
 		for _, b := range other {
 			a, b := strings.ToLower(a), strings.ToLower(b)
 			if strings.Contains(a, b) || strings.Contains(b, a) {

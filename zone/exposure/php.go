@@ -110,29 +110,19 @@ func whyWider(was, now *zone.PHP) string {
 	return ""
 }
 
-// openedPHPName returns a path that loses the authentication which a prefix keeps, or "". That happens to
-// /index.php/admin when PHP goes. It counts only if a rule may send that path to the same backend as
-// before, because otherwise the content goes with PHP.
+// openedPHPName returns a path that loses the authentication which a prefix keeps, or "". When PHP goes,
+// a password on /index.php/admin no longer covers /admin. It counts only if a rule may send that path to
+// the same backend as before, because otherwise the content goes with PHP.
 func (c *comparison) openedPHPName(host zone.Name, was, now zone.LoadBalancer, prefix string) string {
 	if was.Paths[prefix].Auth == nil || now.Paths[prefix].Auth == nil {
 		return ""
 	}
-	var names []string
-	if short, ok := filepaths.WithoutFrontScript(prefix); ok {
-		names = append(names, short)
+	short, wasCovered := filepaths.ShortPrefix(was, prefix)
+	_, isCovered := filepaths.ShortPrefix(now, prefix)
+	if !wasCovered || isCovered || NeedsAuth(now, short) || len(c.now.rulesFor(host, selectsBackend)) == 0 {
+		return ""
 	}
-	for i, char := range prefix {
-		if char == '/' {
-			names = append(names, prefix[:i]+filepaths.FrontScript+prefix[i:])
-		}
-	}
-	losesPHP := func(name string) bool { return filepaths.PHPAt(was, name) != nil && filepaths.PHPAt(now, name) == nil }
-	for _, name := range names {
-		if losesPHP(name) && !NeedsAuth(now, name) && len(c.now.rulesFor(host, selectsBackend)) > 0 {
-			return name
-		}
-	}
-	return ""
+	return short
 }
 
 // applicationOf identifies what a route with PHP serves. Each name includes the root, because one

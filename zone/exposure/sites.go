@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/filepaths"
 	"github.com/guardyn-edge/guardyn/zone/guards"
@@ -47,7 +46,7 @@ func (c *comparison) liftedBetween(host zone.Name, was, now zone.LoadBalancer) (
 		f := Finding{Host: host, Path: path, Kind: Refusal, Protection: guards.FixedResponseName(host.String(), path), paths: paths{path}}
 		switch {
 		case !isRefused(was, path):
-		case !isRefused(now, path):
+		case !staysRefused(now, path):
 			found = append(found, f)
 		case c.rewritesAffect(f.paths, host):
 			f.Cause = changesRewrite
@@ -115,7 +114,7 @@ func OpenedPaths(was, now zone.LoadBalancer) (opened []string) {
 		}
 	}
 	for path := range was.Responses {
-		if isRefused(was, path) && !isRefused(now, path) {
+		if isRefused(was, path) && !staysRefused(now, path) {
 			opened = append(opened, path)
 		}
 	}
@@ -139,7 +138,7 @@ func openedFile(was, now zone.LoadBalancer, prefix string) string {
 	return page
 }
 
-// NeedsAuth reports whether a path of a site has or inherits authentication.
+// NeedsAuth reports whether a path of a site has or inherits authentication, under any of its names.
 func NeedsAuth(site zone.LoadBalancer, path string) bool { return authOf(site, path) != nil }
 
 // isProtected reports whether a site without options would admit more than this one.
@@ -158,18 +157,6 @@ func setsAuth(o zone.PathOptions) bool { return o.Public || o.Auth != nil }
 
 func isRefused(site zone.LoadBalancer, path string) bool {
 	return site.Responses[path].Status >= http.StatusBadRequest
-}
-
-// authOf returns the authentication of a path, or nil.
-func authOf(site zone.LoadBalancer, path string) *zone.Auth {
-	auth := site.Auth
-	for _, prefix := range slices.Sorted(maps.Keys(site.Paths)) { // a longer prefix follows a shorter one
-		options := site.Paths[prefix]
-		if filename.Within(path, prefix) && setsAuth(options) {
-			auth = options.Auth
-		}
-	}
-	return auth
 }
 
 func admitsMore(was, now *zone.Auth) bool {

@@ -1,5 +1,5 @@
-// Package filepaths defines the paths under which a node serves one file. Serving and authentication
-// both use it, so that a file has no path of which its protection is unaware.
+// Package filepaths defines the paths under which one file or page is served. Serving and every
+// protection use it, so that a page has no path of which its protection is unaware.
 package filepaths
 
 import (

@@ -91,6 +91,10 @@ func WithoutFrontScript(name string) (string, bool) {
 	if !hasFrontScript(name) {
 		return "", false
 	}
+	rest, isAtTop := strings.CutPrefix(name, FrontScript)
+	if isAtTop && len(rest) > 1 && rest[0] == '/' && !hasFrontScript(rest) { // the usual form needs no copy
+		return rest, true
+	}
 	match := frontScripts.FindStringIndex(name)
 	if match == nil || match[1] == len(name) {
 		return "", false
@@ -107,19 +111,6 @@ func hasFrontScript(name string) bool {
 		}
 	}
 	return false
-}
-
-// ShortNames returns the shorter paths for which an application runs the same code: /admin for
-// /index.php/admin, and /cron.php for /cron.php/x. front is the path of the script that runs for every page.
-func ShortNames(name, front string) (names []string) {
-	if short, ok := WithoutFrontScript(name); ok {
-		names = append(names, short)
-	}
-	// A refusal of the front script's own path is not meant for all pages.
-	if script, pathInfo, _ := SplitScript(name); pathInfo != "" && script != front {
-		names = append(names, script)
-	}
-	return names
 }
 
 // ShortPrefix returns the prefix that a site serves like the given one, which has index.php in it.

@@ -60,6 +60,26 @@ func Fold(path string) string {
 	return mergeSlashes(decodeReserved(decodeBackslashes(decodeSlashes(path))))
 }
 
+// Lower converts the letters of a path in normal form to lower case. Its escapes stay as they are.
+func Lower(path string) string {
+	var lower []byte
+	for i := 0; i < len(path); i++ {
+		switch c := path[i]; {
+		case c == '%':
+			i += 2
+		case 'A' <= c && c <= 'Z':
+			if lower == nil {
+				lower = []byte(path)
+			}
+			lower[i] += 'a' - 'A'
+		}
+	}
+	if lower == nil {
+		return path
+	}
+	return string(lower)
+}
+
 // Plain is a fast check that origins agree on the meaning of a forwarded target.
 func Plain(target string) bool {
 	for i := range len(target) {
