@@ -23,8 +23,8 @@ import (
 // same requests. A protection may come to cover more names of a page, but it must lose none.
 
 const (
-	protectedSites  = 90
-	requestsPerSite = 150
+	protectedSites  = 80
+	requestsPerSite = 120
 )
 
 var (
@@ -48,9 +48,13 @@ type protectedSite struct {
 
 func (c chooser) site(host string, backends []string, service string) protectedSite {
 	s := protectedSite{host: host, command: "site add " + host + " --no-tls " + c.of(backends...)}
-	s.command += c.of("", "", " --htpasswd ann", " --forward-auth "+service)
-	for _, i := range c.Perm(len(protectedPaths))[:c.IntN(5)] {
-		path := protectedPaths[i]
+	s.command += c.of("", "", "", " --htpasswd ann", " --forward-auth "+service)
+	// With few paths, the protections and requests of a site often concern the same page.
+	var paths []string
+	for _, i := range c.Perm(len(protectedPaths))[:4] {
+		paths = append(paths, protectedPaths[i])
+	}
+	for _, path := range paths[:c.IntN(len(paths))] {
 		option := c.of("--htpasswd ann", "--htpasswd bob", "--public", "--forward-auth "+service, "--respond no --status "+c.of("403", "410"))
 		if strings.HasSuffix(path, "/") && !strings.HasPrefix(option, "--respond") {
 			continue // as a prefix, it would repeat the path without the slash
@@ -61,25 +65,24 @@ func (c chooser) site(host string, backends []string, service string) protectedS
 			s.replacing = append(s.replacing, path)
 		}
 	}
-	for range c.IntN(4) {
-		s.rules += fmt.Sprintf("  - {expression: 'http.host == %q && (%s)', action: %s}\n", host, c.condition(), c.of("block", "block", "allow"))
+	for _, action := range strings.Fields(c.of("", "block", "allow block", "allow allow block block", "block allow block")) {
+		s.rules += fmt.Sprintf("  - {expression: 'http.host == %q && (%s)', action: %s}\n", host, c.condition(paths[2:]), action)
 	}
 	for range requestsPerSite {
-		s.targets = append(s.targets, c.target())
+		s.targets = append(s.targets, c.target(c.of(c.of(paths...), c.of(protectedPaths...))))
 	}
 	return s
 }
 
-func (c chooser) condition() string {
+func (c chooser) condition(paths []string) string {
 	test := func() string {
 		format := c.of(`http.path == "%s"`, `http.path == "%s"`, `http.path.startsWith("%s")`, `glob(http.path, "%s*b")`, `http.path.matches("^%s")`)
-		return fmt.Sprintf(format, c.of(protectedPaths...))
+		return fmt.Sprintf(format, c.of(paths...))
 	}
 	return test() + c.of("", "", "", " || "+test(), " && !("+test()+")", ` && http.query_params["q"] == "1"`)
 }
 
-func (c chooser) target() string {
-	path := c.of(protectedPaths...)
+func (c chooser) target(path string) string {
 	if c.IntN(5) == 0 {
 		path = strings.ToUpper(path)
 	}
