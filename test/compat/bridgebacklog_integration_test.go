@@ -292,7 +292,7 @@ func (s *backlogSite) slowTarget() {
 }
 
 func (s *backlogSite) shutdown() {
-	s.body = strings.NewReplacer("id: cloud", "id: cloud, publish_rate: 100", "DURABLE, ", "").Replace(s.body)
+	s.body = strings.NewReplacer("id: cloud", "id: cloud, publish_rate: 100", "DURABLE", "clean_start: true").Replace(s.body)
 	s.start(s.source.Addr, s.target.Addr, "")
 	s.subscribe(1, 0)
 	stop := s.stream(250)
