@@ -28,6 +28,7 @@ var runByHand = []string{
 	"test/compat TestGenerate", "test/realdrills TestIntegrationRealDrills",
 	"test/compat TestIntegrationBridgeDrills", "test/compat TestIntegrationBridgeDrillsOfAMixedCohort",
 	"test/compat TestIntegrationBacklogDrills", "test/compat TestIntegrationGuideDrills",
+	"test/compat TestIntegrationBridgeDrillsOfFailedChanges", "test/compat TestIntegrationBridgeDrillsOfAnUpgrade",
 }
 
 // neverRun returns the tests that no step runs. The release check includes the steps of a landing.
