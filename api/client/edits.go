@@ -3,9 +3,7 @@ package client
 import (
 	"context"
 	"net/url"
-	"reflect"
 
-	"github.com/guardyn-edge/guardyn/internal/syntax/knownfields"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -84,7 +82,7 @@ func (c *Client) LiveSite(ctx context.Context, host, zoneName string) (*LiveSite
 func (c *Client) PublishEdit(ctx context.Context, e Edit) (*EditResult, error) {
 	if e.PutSite != nil {
 		e.PutSite = new(*e.PutSite)
-		e.PutSite.KnownFields = knownfields.Of(reflect.TypeFor[SiteConfig]()).String()
+		e.PutSite.Config, e.PutSite.KnownFields = encodableSite(e.PutSite.Config)
 	}
 	return postOnce[EditResult](ctx, c, "/v1/edits", e)
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"reflect"
 
+	"github.com/guardyn-edge/guardyn/internal/syntax/knownfields"
 	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 	"github.com/guardyn-edge/guardyn/zone/site"
 )
@@ -77,7 +79,20 @@ func (c *Client) PutSite(ctx context.Context, host string, config SiteConfig, o 
 	if o.CheckFiles {
 		r.Query.Set("check_files", "true")
 	}
-	return send[Site](ctx, c, replacement(r, config))
+	var known string
+	r.Body, known = encodableSite(config)
+	r.Header.Set(httpapi.HeaderKnownFields, known)
+	return send[Site](ctx, c, r)
+}
+
+// encodableSite returns the config to send, and the fields whose values it states.
+func encodableSite(config SiteConfig) (_ SiteConfig, known string) {
+	fields := knownfields.Of(reflect.TypeFor[SiteConfig]())
+	if config.DefaultHTTPS {
+		config.HTTPSOnly = false // omits the key
+		delete(fields, site.HTTPSOnlyKey)
+	}
+	return config, fields.String()
 }
 
 // DeleteSite removes a site with the parts that nothing else uses, in one transaction.

@@ -158,6 +158,8 @@ type call struct {
 	large     bool // holds a slot in Handler.large
 	accepted  bool // respond with 202 Accepted
 	session   bool // the bearer token is a console session
+
+	sent []byte // the body, once decodeJSON has read it
 }
 
 // param returns the value of {name} in the route's pattern.
@@ -284,15 +286,17 @@ func (c *call) decodeJSON(v any, limit int64, o ...json.Options) error {
 	if err != nil {
 		return err
 	}
-	return decodeBody(body, v, o...)
+	c.sent, err = decodeBody(body, v, o...)
+	return err
 }
 
-func decodeBody(body io.Reader, v any, o ...json.Options) error {
+// decodeBody also returns the text that it has decoded.
+func decodeBody(body io.Reader, v any, o ...json.Options) ([]byte, error) {
 	raw, err := io.ReadAll(textfile.NewReader(body))
 	if err != nil {
-		return bodyError(err)
+		return nil, bodyError(err)
 	}
-	return json.Unmarshal(raw, v, o...)
+	return raw, json.Unmarshal(raw, v, o...)
 }
 
 // bodyError classifies a read error as an oversized or an incomplete body.

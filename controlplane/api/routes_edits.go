@@ -3,6 +3,9 @@ package api
 import (
 	"net/http"
 
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/controlplane/liveedit"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
@@ -34,7 +37,7 @@ func (h *Handler) publishEdit(c *call, in client.Edit) (*client.EditResult, erro
 	if err != nil {
 		return nil, err
 	}
-	e, err := liveEditOf(in)
+	e, err := liveEditOf(in, c.sent)
 	if err != nil {
 		return nil, err
 	}
@@ -57,8 +60,19 @@ func (h *Handler) publishEdit(c *call, in client.Edit) (*client.EditResult, erro
 	return out, nil
 }
 
-// liveEditOf returns the one edit of a request.
-func liveEditOf(in client.Edit) (_ liveedit.Edit, err error) {
+// siteConfigIn returns the text of put_site.config in the body of an edit.
+func siteConfigIn(body []byte) []byte {
+	var sent struct {
+		PutSite struct {
+			Config jsontext.Value `json:"config"`
+		} `json:"put_site"`
+	}
+	_ = json.Unmarshal(body, &sent) // the route has decoded the same text
+	return sent.PutSite.Config
+}
+
+// liveEditOf returns the one edit of a request, whose text is body.
+func liveEditOf(in client.Edit, body []byte) (_ liveedit.Edit, err error) {
 	var edits []liveedit.Edit
 	if len(in.Operations) > 0 {
 		edits = append(edits, liveedit.Operations{Zone: in.Zone, Ops: opTextsOf(in.Operations)})
@@ -74,6 +88,7 @@ func liveEditOf(in client.Edit) (_ liveedit.Edit, err error) {
 		if err != nil {
 			return nil, model.Malformed("", "known_fields", "malformed", "%v", err)
 		}
+		put.Config.DefaultHTTPS = omitsHTTPSOnly(siteConfigIn(body), put.Known)
 		edits = append(edits, put)
 	}
 	if in.RemoveSite != "" {

@@ -3,10 +3,14 @@ package api
 import (
 	"net/http"
 
+	"github.com/go-json-experiment/json"
+
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/syntax/knownfields"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/site"
 )
 
 func (h *Handler) siteRoutes() []*route {
@@ -86,8 +90,13 @@ func (h *Handler) siteRoutes() []*route {
 
 func replaceSite(c *call, sites *edit.Sites, sent client.SiteConfig, w edit.SiteWrite) (edit.SiteResult, error) {
 	ctx, host := c.r.Context(), c.param("host")
+	known, err := c.knownFields()
+	if err != nil {
+		return edit.SiteResult{}, err
+	}
+	sent.DefaultHTTPS = omitsHTTPSOnly(c.sent, known)
 	var out edit.SiteResult
-	err := replacement[client.SiteConfig]{
+	err = replacement[client.SiteConfig]{
 		get: func() (client.SiteConfig, int64, error) {
 			saved, err := sites.Get(ctx, c.principal, host)
 			requested, _ := zone.ParseName(w.Zone) // Put reports an invalid name
@@ -104,6 +113,17 @@ func replaceSite(c *call, sites *edit.Sites, sent client.SiteConfig, w edit.Site
 		},
 	}.run(c, sent)
 	return out, err
+}
+
+// omitsHTTPSOnly reports whether the text of a site's config leaves https_only to the control plane. A
+// client that lists the field as known means false by omitting it. known is nil without such a list.
+func omitsHTTPSOnly(config []byte, known knownfields.Set) bool {
+	var sent struct {
+		HTTPSOnly *bool `json:"https_only"`
+	}
+	_ = json.Unmarshal(config, &sent) // the route has decoded the same text
+	_, isKnown := known[site.HTTPSOnlyKey]
+	return sent.HTTPSOnly == nil && !isKnown
 }
 
 func (c *call) siteWrite() (w edit.SiteWrite, err error) {

@@ -25,7 +25,7 @@ func (c *call) readSync(in *client.SyncRequest, limit int64, reserved *memory.Re
 	if err != nil {
 		return err
 	}
-	if err := decodeBody(reserved.Meter(body, syncByteCost, limit), in, json.RejectUnknownMembers(true), limitSyncFiles()); err != nil {
+	if _, err := decodeBody(reserved.Meter(body, syncByteCost, limit), in, json.RejectUnknownMembers(true), limitSyncFiles()); err != nil {
 		reserved.Release()
 		_, _ = io.Copy(io.Discard, body) // so that a client that is still sending gets the response
 		return err

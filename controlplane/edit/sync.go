@@ -203,6 +203,9 @@ func (r *syncRun) completeFile(ctx context.Context, base change.SyncBase, row mo
 		return err
 	}
 	r.plan.Warnings = append(r.plan.Warnings, uploadWarnings(base, have, want)...)
+	if err := want.CompleteHTTPSOnly(have); err != nil {
+		return err
+	}
 	want.KeepCertificates(have)
 	if have != nil {
 		spared, named, err := r.zones.updatedSets(ctx, row.ID, want.Records)

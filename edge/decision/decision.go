@@ -28,6 +28,8 @@ type Request struct {
 	NoCache bool
 	// AssumeCertificates treats every TLS host as issued, for a caller that has no certificates.
 	AssumeCertificates bool
+	// ClaimsHTTPS holds the result of the function of that name for a plain HTTP request.
+	ClaimsHTTPS bool
 }
 
 // Clone returns an independent copy of r that has not been evaluated.
@@ -38,7 +40,7 @@ func (r *Request) Clone() Request {
 			Header: r.Header.Clone(), Client: r.Client, SNI: r.SNI, TLSVersion: r.TLSVersion, Zone: r.Zone,
 			DryRun: r.DryRun, Authority: r.Authority, Target: r.Target, Original: r.Original,
 		},
-		ContentLength: r.ContentLength, NoCache: r.NoCache, AssumeCertificates: r.AssumeCertificates,
+		ContentLength: r.ContentLength, NoCache: r.NoCache, AssumeCertificates: r.AssumeCertificates, ClaimsHTTPS: r.ClaimsHTTPS,
 	}
 }
 

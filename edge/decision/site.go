@@ -44,6 +44,8 @@ func (d *Decision) redirectHost(z *edge.Zone, r *Request) bool {
 			port = r.Authority[i:]
 		}
 		d.Rule, location = other.Rule, scheme+"://"+other.To.Host+port+r.Forwarded()
+	case r.ClaimsHTTPS: // the redirect would loop
+		return false
 	case d.site != nil && d.site.Config.HTTPSOnly && r.Scheme == "http" && !strings.HasPrefix(r.Path, challengePath) && r.certified(z, r.Host):
 		d.setting, location = "https_only", "https://"+r.Host+r.Forwarded()
 	default:

@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/http/originclient"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/sites"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 	"github.com/guardyn-edge/guardyn/protocol/problem"
@@ -44,6 +46,28 @@ func (x *exchange) authenticate() bool {
 	}
 	x.event.authRule = nil
 	x.decision.Authenticated(&x.rule, identity)
+	return true
+}
+
+// divertChallenge responds in place of a 401 that would make a browser send a password unencrypted, and
+// reports whether it did.
+func (x *exchange) divertChallenge() bool {
+	// The site's name and the HTTPS port may lead elsewhere than the address that the visitor used.
+	atOtherAddress := x.portSite != "" || x.standsIn
+	if !x.isVisitor() || atOtherAddress || x.server.TLSAddr() == nil {
+		return false
+	}
+	challenge := decision.ChallengeOf(&x.decision, x.zone, &x.rule)
+	if challenge == decision.ChallengeHere {
+		return false
+	}
+	traffic.Withhold(&x.visit) // replay predicts a 401, so a trial would take this for another effect
+	if challenge == decision.ChallengeLater {
+		x.fail(http.StatusServiceUnavailable, "This page requires a sign-in over HTTPS, but the site has no certificate yet.")
+		return true
+	}
+	target := cmp.Or(x.rule.Original, x.rule.Forwarded())
+	x.redirected(http.StatusTemporaryRedirect, x.withHTTPSPort("https://"+x.rule.Host+target))
 	return true
 }
 
@@ -146,6 +170,9 @@ func (a *authCall) failed(err error) {
 // deny relays the service's response, or turns a 401 into the rule's redirect.
 func (a *authCall) deny(head *originclient.Head, body []byte) {
 	x, p, h := a.x, &a.rule.Parameters, a.x.w.Header()
+	if head.Status == http.StatusUnauthorized && x.divertChallenge() {
+		return
+	}
 	if len(x.authCookies) > 0 {
 		h["Set-Cookie"] = x.authCookies
 	}

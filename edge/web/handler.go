@@ -206,6 +206,7 @@ func (x *exchange) receive(start time.Time) {
 	x.peer = x.peerOf()
 	client, trustedPeer := x.believe(&z.Settings)
 	x.proxyAuthorization = r.Header["Proxy-Authorization"]
+	x.rule.ClaimsHTTPS = x.scheme == "http" && decision.ClaimsHTTPS(r.Header)
 	cleanRequestHeader(r, trustedPeer)
 	x.rule.Method, x.rule.Scheme, x.rule.Header = r.Method, x.scheme, r.Header
 	x.rule.Client, x.rule.Zone = client, z.Name.String()

@@ -39,6 +39,9 @@ func (x *exchange) checkPassword(rule *rules.Rule) bool {
 		x.fail(http.StatusTooManyRequests, "There are too many attempts to sign in.")
 		return false
 	}
+	if x.divertChallenge() {
+		return false
+	}
 	// A valid realm has no quotes or backslashes, and neither do a host and a path in normal form.
 	x.w.Header().Set("WWW-Authenticate", `Basic realm="`+rule.Parameters.Key+`", charset="UTF-8"`)
 	x.fail(http.StatusUnauthorized, "This page requires a user name and password.")

@@ -76,7 +76,7 @@ func (s *Zone) document(sites map[string]site.Config, modules map[string][]byte)
 	w.hosts(IgnoreCertificatesKey, s.IgnoreCertificates)
 	w.hosts(IgnoreOriginsKey, s.IgnoreOrigins)
 	if len(sites) > 0 {
-		text, err := encodeBody(sites)
+		text, err := encodeSites(sites)
 		if err != nil {
 			return nil, err
 		}
@@ -112,7 +112,8 @@ func (s *Zone) document(sites map[string]site.Config, modules map[string][]byte)
 				}
 			}
 			w.token(jsontext.String(name))
-			w.value(s.withResume(ObjectKey{k, name}, body))
+			body = s.withResume(ObjectKey{k, name}, body)
+			w.value(s.withDefaultHTTPS(ObjectKey{k, name}, body))
 		}
 		w.token(jsontext.EndObject)
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/internal/text/certfile"
-	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
 	"github.com/guardyn-edge/guardyn/zone/site"
@@ -212,23 +211,18 @@ func (s *Zone) withResume(key ObjectKey, body []byte) []byte {
 	if key.Kind != kinds.LoadBalancer.Kind || !s.SetsMaintenance[key.Name] || s.balancer(key.Name).Maintenance {
 		return body
 	}
-	return withField(body, maintenanceKey, false)
+	return withField(body, maintenanceKey, "false")
 }
 
 // noteMaintenance records whether the text of a site or load balancer has the maintenance key.
 func (r *zoneReader) noteMaintenance(host string, text jsontext.Value) {
-	if text.Kind() != '{' {
+	if kind := keyKind(text, maintenanceKey); kind == 0 || kind == 'n' {
 		return
 	}
-	for name, value := range strictyaml.Children(text) {
-		if name != maintenanceKey || value.Kind() == 'n' {
-			continue
-		}
-		if r.state.SetsMaintenance == nil {
-			r.state.SetsMaintenance = map[string]bool{}
-		}
-		r.state.SetsMaintenance[host] = true
+	if r.state.SetsMaintenance == nil {
+		r.state.SetsMaintenance = map[string]bool{}
 	}
+	r.state.SetsMaintenance[host] = true
 }
 
 // ignoreOrigins decodes the hosts. It must run after the sites are expanded. Each host must be a site of

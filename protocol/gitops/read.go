@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
+	"github.com/guardyn-edge/guardyn/zone/site"
 )
 
 // zoneReader decodes each section of a file separately so that it can report all errors.
@@ -228,6 +229,9 @@ func (r *zoneReader) object(k *kinds.Kind, name string, m member) {
 	}
 	if k == kinds.LoadBalancer.Kind {
 		r.noteMaintenance(name, value)
+		if keyKind(value, site.HTTPSOnlyKey) == 'n' {
+			r.noteDefaultHTTPS(name)
+		}
 	}
 	if r.fits(k, name, m.at, body) {
 		r.state.Objects[ObjectKey{k, name}] = body

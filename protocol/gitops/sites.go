@@ -101,6 +101,9 @@ func (r *zoneReader) site(m member) *Zone {
 		return nil
 	}
 	r.noteMaintenance(host.String(), m.value)
+	if kind := keyKind(m.value, site.HTTPSOnlyKey); kind == 0 || kind == 'n' {
+		r.noteDefaultHTTPS(host.String())
+	}
 	key := ObjectKey{kinds.TLSHost.Kind, host.String()}
 	if body, explicit := r.state.Objects[key]; explicit && c.TLS != "" {
 		var h zone.TLSHost
@@ -158,16 +161,16 @@ func (r *zoneReader) compressByDefault(settings member) {
 		}
 	}
 	key := ObjectKey{kinds.Settings.Kind, kinds.SingletonName}
-	body, err := key.Kind.JSON.Normalize(key.Name, withField(r.state.Objects[key], compressionKey, true))
+	body, err := key.Kind.JSON.Normalize(key.Name, withField(r.state.Objects[key], compressionKey, "true"))
 	if err != nil {
 		r.problem(settings.at, "settings: %s", err)
 	}
 	r.state.Objects[key] = body
 }
 
-// withField adds a field to an encoded object that lacks it.
-func withField(object []byte, name string, on bool) []byte {
-	body := fmt.Appendf(nil, "{%q:%t", name, on)
+// withField adds a field to an encoded object that lacks it. value is JSON.
+func withField(object []byte, name, value string) []byte {
+	body := fmt.Appendf(nil, "{%q:%s", name, value)
 	if string(object) != emptyBody {
 		body = append(body, ',')
 	}
@@ -207,7 +210,7 @@ func (s *Zone) splitSites() (sites map[string]site.Config, rest *Zone, err error
 	}
 	rest.Records = slices.DeleteFunc(slices.Clone(s.Records), func(r zone.Record) bool { return r.Type.Proxiable() && addresses[r.Name] == nil })
 	if key := (ObjectKey{kinds.Settings.Kind, kinds.SingletonName}); len(sites) > 0 && site.IsFirst(rest.Records) && !config.Settings.Compression {
-		rest.Objects[key] = withField(rest.Objects[key], compressionKey, false)
+		rest.Objects[key] = withField(rest.Objects[key], compressionKey, "false")
 	}
 	return sites, rest, nil
 }

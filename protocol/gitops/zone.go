@@ -37,7 +37,8 @@ type Zone struct {
 	// SetsMaintenance holds the sites that have the maintenance key. Only a file has it.
 	SetsMaintenance map[string]bool
 
-	written map[ObjectKey][]byte // see Written
+	written      map[ObjectKey][]byte // see Written
+	defaultHTTPS map[string]bool      // the sites for CompleteHTTPSOnly
 }
 
 // emptyBody is the JSON of a singleton that has only default values.

@@ -42,7 +42,10 @@ func Add(z *zone.Zone, host zone.Name, origins []zone.Origin, managedTLS bool, o
 		w.overwrote("other origins in pool " + own)
 	}
 	c.TLS = tlsOf(z, host)
-	if managedTLS && c.TLS == TLSNone && !w.covered(host) {
+	switch {
+	case managedTLS && !exists:
+		c.TLS, c.DefaultHTTPS = "", true
+	case managedTLS && c.TLS == TLSNone && !w.covered(host):
 		c.TLS = TLSManaged
 	}
 	if w.write(c); w.problems == nil {

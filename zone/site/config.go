@@ -17,6 +17,9 @@ const (
 	TLSNone     = "none"
 )
 
+// HTTPSOnlyKey is the JSON name of Config.HTTPSOnly.
+const HTTPSOnlyKey = "https_only"
+
 // Config describes a site. Package api/client aliases the types in this file, so their fields are
 // permanent, and they have no exported methods.
 type Config struct {
@@ -26,8 +29,11 @@ type Config struct {
 	TLS    string `json:"tls,omitempty" enum:"managed,uploaded,none" doc:"The host's own certificate. Omit it to keep the saved one, or to get a managed one for a new site."`
 	Cache  *bool  `json:"cache,omitzero" doc:"Whether the zone's cache policy and cache rules apply. Omit it to keep the saved value. A new site is not cached."`
 	Buffer *bool  `json:"buffer,omitzero" doc:"Whether nodes hold request and response bodies. Omit it to keep the saved value. A new site buffers."`
+	// DefaultHTTPS stands for an omitted https_only, and takes precedence over HTTPSOnly. An existing site
+	// keeps its value. A new one is HTTPS-only, unless TLS is none or its host was already proxied.
+	DefaultHTTPS bool `json:"-"`
 
-	HTTPSOnly    bool                          `json:"https_only,omitzero" doc:"Whether plain HTTP is redirected to HTTPS once the host has a usable certificate."`
+	HTTPSOnly    bool                          `json:"https_only,omitzero" doc:"Whether plain HTTP is redirected to HTTPS once the host has a usable certificate. Omit it to keep the saved value. A new site redirects, unless tls is none."`
 	RedirectFrom []string                      `json:"redirect_from,omitempty" doc:"Other names in the zone that redirect to this host. Each gets a proxied record and, unless tls is none, a TLS host."`
 	BodyLimit    zone.Size                     `json:"body_limit,omitzero" doc:"The largest request body. The request_body ceiling also applies."`
 	Timeouts     zone.ClientTimeouts           `json:"timeouts,omitzero" doc:"Timeouts for the host's clients."`

@@ -87,6 +87,9 @@ func (w *writer) write(c Config) {
 		Files: w.files(Whole, Root(c)), PHP: phpOf(Root(c)), Headers: headersOf(Root(c)),
 	}
 	settings.Copy(settings.Site, &b, &c)
+	if c.DefaultHTTPS {
+		b.HTTPSOnly = saved.HTTPSOnly
+	}
 	if !exists {
 		w.setDefaults(&b, c)
 	}
@@ -170,6 +173,9 @@ func (w *writer) setDefaults(b *zone.LoadBalancer, c Config) {
 		w.DefaultsSkipped = c.Cache == nil || c.Buffer == nil
 	default:
 		b.NoCache, b.Buffer = true, true
+		if c.DefaultHTTPS {
+			b.HTTPSOnly = c.TLS != TLSNone
+		}
 	}
 }
 

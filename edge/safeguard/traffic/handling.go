@@ -150,6 +150,8 @@ func ownRequest(r *Request, zoneName string) *decision.Request {
 	}}
 	if r.TLSVersion != 0 {
 		request.Scheme, request.TLSVersion = "https", "1.3"
+	} else {
+		request.ClaimsHTTPS = decision.ClaimsHTTPS(r.Header)
 	}
 	return &request
 }

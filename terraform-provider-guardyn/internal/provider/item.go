@@ -48,6 +48,8 @@ type itemType struct {
 	// That does not suit an item that others refer to.
 	movesInPlace bool
 	attributes   map[string]schema.Attribute
+	// keepsOmitted names the attribute, if any, that keeps its live value if the configuration omits it.
+	keepsOmitted string
 }
 
 // address identifies an item. It is in normal form.
@@ -169,6 +171,12 @@ func (r *itemResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 		pausedOutside := isPaused(prior) && !ownsPause(ctx, req.Private, prior, &resp.Diagnostics)
 		planPause(planned, config, state, pausedOutside)
 	}
+	if name := r.typ.keepsOmitted; name != "" && config[name].IsNull() {
+		planned[name] = config[name]
+		if !prior.IsNull() && r.staysInPlace(prior, config) {
+			planned[name] = state[name]
+		}
+	}
 	if resp.Plan.Raw = tftypes.NewValue(prior.Type(), planned); resp.Plan.Raw.Equal(prior) {
 		return
 	}
@@ -244,7 +252,7 @@ func (r *itemResource) Create(ctx context.Context, req resource.CreateRequest, r
 }
 
 func (r *itemResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	wanted, err := withIgnoredChanges(req.Config.Raw, req.Plan.Raw)
+	wanted, err := r.withIgnoredChanges(req.Config.Raw, req.Plan.Raw)
 	if failed(&resp.Diagnostics, "Invalid "+typeName+"_"+r.name, err) {
 		return
 	}
@@ -257,7 +265,8 @@ func (r *itemResource) Update(ctx context.Context, req resource.UpdateRequest, r
 
 // withIgnoredChanges returns the configuration that an update was planned for. Terraform applies
 // ignore_changes to the plan, but not to the configuration that it passes to the apply.
-func withIgnoredChanges(config, plan tftypes.Value) (tftypes.Value, error) {
+func (r *itemResource) withIgnoredChanges(config, plan tftypes.Value) (tftypes.Value, error) {
+	keptAttributes := append([]string{r.typ.keepsOmitted}, pauseAttributes...)
 	return tftypes.Transform(plan.Copy(), func(at *tftypes.AttributePath, planned tftypes.Value) (tftypes.Value, error) {
 		name, _ := at.LastStep().(tftypes.AttributeName)
 		found, _, err := tftypes.WalkAttributePath(config, at)
@@ -267,7 +276,7 @@ func withIgnoredChanges(config, plan tftypes.Value) (tftypes.Value, error) {
 			return planned, nil
 		case name == privateKey: // a plan has no write-only values
 			return configured, nil
-		case slices.Contains(pauseAttributes, string(name)) && configured.IsNull(): // the live zone decides
+		case name != "" && slices.Contains(keptAttributes, string(name)) && configured.IsNull(): // the live zone decides
 			return configured, nil
 		}
 		return planned, nil

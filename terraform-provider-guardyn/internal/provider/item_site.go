@@ -32,8 +32,10 @@ func (siteItem) describe() itemType {
 	a["tls"] = schema.StringAttribute{Optional: true, Description: "`managed`, `uploaded` or `none`. By default, the certificate is managed unless the host has an uploaded one."}
 	a["cache"] = schema.BoolAttribute{Optional: true, Description: "Whether the zone's cache policy and cache rules apply. The default is false."}
 	a["buffer"] = schema.BoolAttribute{Optional: true, Description: "Whether nodes hold request and response bodies. The default is true."}
+	a[site.HTTPSOnlyKey] = schema.BoolAttribute{Optional: true, Computed: true, Description: "Whether plain HTTP is redirected to HTTPS once the host has a usable certificate. " +
+		"If it is omitted, an existing site keeps its value, and a new one redirects unless `tls` is `none`."}
 	return itemType{
-		name: "site", keys: []string{"host"}, movesInPlace: true, attributes: a,
+		name: "site", keepsOmitted: site.HTTPSOnlyKey, keys: []string{"host"}, movesInPlace: true, attributes: a,
 		description: "A proxied host, with its record, pools, load balancer and TLS host. Do not manage those with other resources too. " +
 			"A zone's first proxied host turns on its compression, unless a `guardyn_settings` resource sets `compression`.",
 	}
@@ -62,6 +64,7 @@ func (siteItem) write(from *gitops.Zone, at address, value fields) (z *zone.Zone
 	}
 	// In the API, an omitted option keeps its value. Here it has its default.
 	c.Cache, c.Buffer = cmp.Or(c.Cache, new(false)), cmp.Or(c.Buffer, new(true))
+	c.DefaultHTTPS = value[site.HTTPSOnlyKey] == nil
 	if _, hasTLS := z.TLSHosts[host]; c.TLS == "" && !hasTLS {
 		c.TLS = site.TLSManaged
 	}

@@ -45,8 +45,9 @@ func (a *Commands) siteAddCommand() *cobra.Command {
 record, a pool, a load balancer and a managed TLS host in one transaction. If only paths have origins,
 files or responses, other requests get 404. Give a private site its password in the same command.
 
-A new site is not cached unless you pass --cache, and buffers bodies unless you pass --stream. A host
-that is already proxied keeps its behaviour, and an existing site keeps its other options.
+A new site redirects HTTP to HTTPS unless you pass --no-tls or --https-only=false. It is not cached
+unless you pass --cache, and buffers bodies unless you pass --stream. A host that is already proxied
+keeps its behaviour, and an existing site keeps its other options.
 
 The site goes into your closest zone. If there is none, a zone is created for the registrable domain,
 such as example.com for www.example.com. An existing TLS host for the name is left unchanged. If a
@@ -55,7 +56,7 @@ valid wildcard certificate covers the host, the site uses that and orders none.
 A zone's first proxied host also turns on its compression setting, if all active nodes support it.
 
 ` + siteOptionsHelp,
-		Example: `  gdn site add www.example.com --origin http://192.0.2.10:3000 --https-only --now
+		Example: `  gdn site add www.example.com --origin http://192.0.2.10:3000 --now
   gdn site add app.example.com --origin localhost:3000 --path /api --origin localhost:8080 --strip --now
   gdn site add hr.example.com --origin http://192.0.2.12:3000 --user alice --now
   gdn site add docs.example.com --files /srv/www/docs --fallback /index.html --now
@@ -162,6 +163,7 @@ func (a *Commands) additionOf(cmd *cobra.Command, c *client.Client, s client.New
 		case !s.NoTLS && config.TLS == site.TLSNone && saved.TLSHost == "":
 			config.TLS = site.TLSManaged
 		}
+		config.DefaultHTTPS = !exists && !flags.names("https-only")
 		return edit(saved)
 	}, nil
 }
@@ -178,7 +180,7 @@ func (a *Commands) siteSetCommand() *cobra.Command {
 Everything else is kept, including health checks, weights, further pools and sticky sessions.
 
 ` + siteOptionsHelp,
-		Example: `  gdn site set www.example.com --https-only --redirect-from example.com --now
+		Example: `  gdn site set www.example.com --redirect-from example.com --now
   gdn site set www.example.com --path /api --origin http://192.0.2.11:8080 --strip --now
   gdn site set www.example.com --path /admin --user alice --now
   gdn site set www.example.com --response-header 'X-Frame-Options: DENY' --now

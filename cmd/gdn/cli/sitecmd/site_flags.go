@@ -94,6 +94,11 @@ func (f siteFlags) siteValues(option string) (values []string) {
 	return values
 }
 
+// names reports whether a flag sets or unsets an option.
+func (f siteFlags) names(option string) bool {
+	return slices.ContainsFunc(f, func(flag siteFlag) bool { return flag.option.name == option })
+}
+
 // checkScopes rejects an option on the wrong side of --path.
 func (f siteFlags) checkScopes(cmd *cobra.Command) error {
 	inPath := false

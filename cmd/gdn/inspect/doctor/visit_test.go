@@ -68,7 +68,8 @@ func connectionFaults() []fault {
 		breaks: func(s *site) {
 			s.dns.useProvider(pointsToOther)
 			s.serveOther(www, s.proxy())
-			s.set("--https-only")
+			s.gdn("settings set example.com always_https=on") // https_only does not loop behind this proxy
+			s.publish()
 		},
 		step: "connection", says: []string{"redirect loop", "trusted_proxies=RANGES"},
 	}, {
