@@ -56,7 +56,15 @@ func (x *exchange) bufferRequest() bool {
 		return true
 	}
 	whole, size, err := x.readBody()
+	// A body without a length cannot be relayed. The origin may need one, and would take it for empty.
+	if x.body.Err() == nil && lacksDisk(err) && x.rule.ContentLength >= 0 {
+		x.relayBody(whole, size, err)
+		return true
+	}
 	if err != nil {
+		if x.spooled != nil {
+			x.releaseSpooled() // before the response, which can block
+		}
 		if failure := x.body.Err(); failure == nil {
 			x.bufferFailed(err)
 		} else if !x.bodyFailed(failure, x.body.Stalled()) {
@@ -74,6 +82,33 @@ func (x *exchange) bufferRequest() bool {
 		x.body.Store(whole, size)
 	}
 	return true
+}
+
+// lacksDisk reports whether buffering has failed because of the file system. The other causes are limits,
+// which protect the origins from many slow clients.
+func lacksDisk(err error) bool {
+	isLimit := errors.Is(err, spool.ErrFull) || errors.Is(err, spool.ErrTooLarge) || capacity.OutOfFiles(err)
+	return err != nil && !isLimit
+}
+
+// relayBody lets the origin read the request body at the client's pace. start holds the first size
+// bytes, which have been read.
+func (x *exchange) relayBody(start io.ReaderAt, size int64, cause error) {
+	problem.Hit{Limit: problem.DiskLimit}.Record(x.server.config.Problems)
+	x.warnBuffer("a client is holding an origin because its request body cannot be buffered", cause)
+	unwritten, wasRead := errors.AsType[*unwrittenError](cause)
+	if !wasRead {
+		return
+	}
+	delete(x.rule.Header, "Expect") // the first read sent 100 Continue
+	x.body.PutBack(io.MultiReader(io.NewSectionReader(start, 0, size), bytes.NewReader(unwritten.rest)))
+}
+
+// CheckDisk reports a lack of temporary space, even if no request needs any.
+func (s *Server) CheckDisk() {
+	if s.spool.IsLow() {
+		problem.Hit{Limit: problem.DiskLimit}.Record(s.config.Problems)
+	}
 }
 
 // smallBody holds a request body that is sent in one write with the headers.
@@ -101,9 +136,7 @@ func (x *exchange) readBody() (whole io.ReaderAt, size int64, err error) {
 	buf := s.copyBuffers.Get()
 	defer s.copyBuffers.Put(buf)
 	x.spooled = s.spool.NewBody(owner)
-	if size, err = io.CopyBuffer(sharedSpool{x}, x.body, buf); err != nil {
-		x.releaseSpooled() // before the response, which can block
-	}
+	size, err = io.CopyBuffer(sharedSpool{x}, x.body, buf)
 	return x.spooled, size, err
 }
 
@@ -120,7 +153,23 @@ type shareError struct {
 func (shareError) Error() string { return "the site's or client's share of the buffer is in use" }
 func (shareError) Unwrap() error { return spool.ErrFull }
 
+// unwrittenError holds the bytes that were read from the client, but that the spool did not take.
+type unwrittenError struct {
+	error
+	rest []byte
+}
+
+func (e *unwrittenError) Unwrap() error { return e.error }
+
 func (w sharedSpool) Write(p []byte) (int, error) {
+	n, err := w.write(p)
+	if err != nil {
+		return n, &unwrittenError{err, bytes.Clone(p[n:])}
+	}
+	return n, nil
+}
+
+func (w sharedSpool) write(p []byte) (int, error) {
 	x, room := w.x, capacity.Room{Limit: problem.BufferLimit}
 	if !x.spooled.OnDisk() {
 		return x.spooled.Write(p)
@@ -170,6 +219,8 @@ func (x *exchange) bufferFailed(err error) {
 		x.noteRefusal(share.hit, share.filledBySite)
 	} else if errors.Is(err, spool.ErrFull) {
 		x.noteRefusal(problem.Hit{Limit: problem.BufferLimit}, false)
+	} else {
+		x.noteRefusal(problem.Hit{Limit: problem.DiskLimit}, false)
 	}
 	x.warnBuffer("refused a request because its body cannot be buffered", err)
 	x.w.Header().Set("Retry-After", "10")
@@ -183,7 +234,7 @@ func (x *exchange) warnBuffer(message string, err error) {
 	case errors.Is(err, spool.ErrFull):
 		fix = "raise " + bufferSetting + streamInstead
 	case errors.Is(err, spool.ErrDiskFull):
-		fix = "free space on the directory's disk" + streamInstead
+		fix = "free space on the directory's disk"
 	}
 	x.warn(message, fix, slog.String("error", err.Error()), slog.String("directory", x.server.config.BufferDir))
 }

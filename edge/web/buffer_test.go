@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/protocol/problem"
 	"github.com/guardyn-edge/guardyn/test/support/testproc"
 	"github.com/guardyn-edge/guardyn/test/support/wat"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -288,7 +289,8 @@ func TestBrokenBufferDirectory(t *testing.T) {
 		text := randomText(500_000)
 		r.serveOrigin(nil, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, text) })
 		r.publish(r.site(buffering))
-		r.want(r.do("PUT", "/", strings.NewReader(text), "Expect", "100-continue"), 503, "no space to buffer")
+		// An origin that needs a length would take a chunked body for an empty one.
+		r.want(r.do("PUT", "/", paused(text, 0), "Expect", "100-continue"), 503, "no space to buffer")
 		res := r.do("GET", "/", nil)
 		time.Sleep(time.Second)
 		r.want(res, 200, text)
@@ -297,6 +299,23 @@ func TestBrokenBufferDirectory(t *testing.T) {
 			t.Errorf("%d responses were throttled", n)
 		}
 	}, func(c *Config) { c.BufferDir = filepath.Join(os.DevNull, "buffers") })
+}
+
+func TestUploadIsRelayedWithoutTemporarySpace(t *testing.T) {
+	inBothVersions(t, func(t *testing.T, r *bufferRig) {
+		r.serveOrigin(nil, echoLength)
+		r.publish(r.site(buffering))
+		for _, size := range []int{128<<10 + 1, 300_000} {
+			text := randomText(size)
+			want := fmt.Sprintf("length=%d expect= wait=0s error=<nil> %s.", size, text)
+			r.want(r.do("PUT", "/", strings.NewReader(text)), 200, want)
+			r.want(r.do("PUT", "/", strings.NewReader(text), "Expect", "100-continue"), 200, want)
+		}
+		var report problem.Report
+		if r.config.Problems.Collect(&report); len(report.Limits) != 1 || report.Limits[0].Refusing {
+			t.Errorf("the node reports %+v", report.Limits)
+		}
+	}, func(c *Config) { c.BufferDir, c.Problems = filepath.Join(os.DevNull, "buffers"), problem.NewBoard(nil) })
 }
 
 func TestEvery413IsLoggedAtALimitedRate(t *testing.T) {

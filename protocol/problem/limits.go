@@ -22,6 +22,7 @@ const (
 	TunnelLimit      Limit = "tunnels"
 	ZoneTunnelLimit  Limit = "zone_tunnels"
 	BufferLimit      Limit = "buffers"
+	DiskLimit        Limit = "disk_space"
 	DNSLimit         Limit = "dns_connections"
 )
 
@@ -34,6 +35,7 @@ var limitNames = map[Limit]string{
 	TunnelLimit:      "tunnels (GUARDYN_MAX_TUNNELS)",
 	ZoneTunnelLimit:  "one zone's tunnels (GUARDYN_MAX_ZONE_TUNNELS)",
 	BufferLimit:      "buffered bodies (GUARDYN_BUFFER_DISK)",
+	DiskLimit:        "disk space (a state directory needs 256 MiB free to buffer bodies)",
 	DNSLimit:         "DNS connections over TCP (fixed for each node)",
 }
 
@@ -56,7 +58,7 @@ const (
 
 // Reached is a limit that a node has reached.
 type Reached struct {
-	Limit    Limit     `json:"limit" doc:"connections, open_files, requests, zone_requests, tunnels, zone_tunnels, buffers or dns_connections."`
+	Limit    Limit     `json:"limit" doc:"connections, open_files, requests, zone_requests, tunnels, zone_tunnels, buffers, disk_space or dns_connections."`
 	Refusing bool      `json:"refusing,omitzero" doc:"Whether clients were refused, rather than delayed or disconnected while idle."`
 	Heaviest string    `json:"heaviest,omitempty" doc:"The site, pool or client that has used up its share, if any. Only operators can read it."`
 	Since    time.Time `json:"since" doc:"When the limit was first reached."`
@@ -70,6 +72,8 @@ func (r Reached) Predicate() string {
 		return text + ", and refused " + r.Heaviest
 	case r.Refusing:
 		return text + ", and refused requests"
+	case r.Limit == DiskLimit:
+		return text + ", and relays large bodies at the client's pace"
 	}
 	return text + ", and made room for new clients"
 }
@@ -90,7 +94,7 @@ func cleanLimits(all []Reached) []Reached {
 // Hit is one occasion on which a node was at a limit.
 type Hit struct {
 	Limit  Limit
-	Relief Relief
+	Relief Relief // empty if no client is turned away or delayed
 	// Host is set if a share was used up, and Client too if it was that of a client.
 	Host   string
 	Client netip.Addr

@@ -144,6 +144,13 @@ func (b *RequestBody) Store(whole io.ReaderAt, size int64) {
 	b.rewind()
 }
 
+// PutBack makes later reads start with read, which must be what b has returned so far. The rest still
+// comes from the client.
+func (b *RequestBody) PutBack(read io.Reader) {
+	b.source = io.MultiReader(read, b.source)
+	b.ended.Store(false)
+}
+
 // rewind restarts a stored body. It does nothing for another or a nil body.
 func (b *RequestBody) rewind() {
 	if b != nil && b.stored != nil {

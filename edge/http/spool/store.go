@@ -136,6 +136,9 @@ func (s *Store) Admits(owner fair.Owner, length int64) error {
 	return s.checkDisk(owner, fair.Share, length-maxBodyMemory, available)
 }
 
+// IsLow reports whether the file system has no space for any body.
+func (s *Store) IsLow() bool { return s.available() < BlockSize }
+
 // available returns the bytes that the file system can spare.
 func (s *Store) available() int64 {
 	if free, ok := s.freeSpace(s.dir); ok {

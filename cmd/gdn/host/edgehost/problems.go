@@ -109,6 +109,7 @@ func (s reportingSource) Ack(ctx context.Context, a nodeproto.Ack) error {
 // collectProblems returns the problems of the live view.
 func (e *Edge) collectProblems() *problem.Report {
 	r := &problem.Report{At: e.cfg.Now(), Listen: problem.Listen{DNS: e.DNSAddr(), HTTP: e.HTTPAddr(), HTTPS: e.HTTPSAddr()}}
+	e.web.CheckDisk()
 	e.problems.board.Collect(r)
 	e.files.addProblems(r)
 	addPoolProblems(r, e.pools, e.checks)
