@@ -113,7 +113,7 @@ func TestHoldDuringATrialEndsWithItsRevert(t *testing.T) {
 	})
 }
 
-func TestFullDiskServesAnUndoAndStoresItLater(t *testing.T) {
+func TestFullDiskServesEveryVersionAndStoresTheLastLater(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s, h := testSigner(1), &host{}
 		d, _ := withVersions(t, s, &host{}, 2)
@@ -124,7 +124,7 @@ func TestFullDiskServesAnUndoAndStoresItLater(t *testing.T) {
 			return offers(s, unrelated)(p) // now a replay
 		}}}
 		runIn(t, d.Dir, s.trust(), h, src)
-		if got := h.versions(); !slices.Equal(got, []uint64{2, 1}) {
+		if got := h.versions(); !slices.Equal(got, []uint64{2, 3, 1}) {
 			t.Fatalf("served versions %v", got)
 		}
 		if ack := src.acks[2]; ack.Generation != 4 || ack.Error.Code != "disk_failed" {

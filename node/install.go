@@ -47,12 +47,9 @@ func (a *Agent) install(ctx context.Context, o offer) error {
 	}
 	sealed.PayloadBLAKE3 = act.PayloadBLAKE3
 	next := newInstalled(v, o.art.Activation, sealed)
-	prepared, err := a.compiled(ctx, v)
-	if err == nil {
-		err = a.store(next)
-	}
+	prepared, err := a.load(ctx, next)
 	if err != nil {
-		return a.installUnstored(ctx, next, err)
+		return err
 	}
 	if o.order != nil && o.order.begin != nil {
 		o.order.begin(a.served.snapshot(), v.Snapshot())
@@ -63,7 +60,9 @@ func (a *Agent) install(ctx context.Context, o offer) error {
 	if a.held != nil && a.held.c == v.Candidate() {
 		a.held = nil
 	}
-	a.sweep()
+	if a.unstored == nil { // otherwise it is unknown which files the stored state names
+		a.sweep()
+	}
 	return nil
 }
 

@@ -108,11 +108,10 @@ type Agent struct {
 	wake      chan struct{}           // ends the pause between polls; capacity 1
 	news      chan struct{}           // signals an installation; capacity 1
 
-	hold        *hold                 // nil unless the node is held
-	journal     updates.Journal       // the edits that a hold leaves alone
-	holdUnsaved bool                  // the state directory disagrees with hold
-	unstored    error                 // why home exists only in memory, or nil
-	notUndo     seal.SignedActivation // the last offer for which isUndo searched in vain
+	hold        *hold           // nil unless the node is held
+	journal     updates.Journal // the edits that a hold leaves alone
+	holdUnsaved bool            // the state directory disagrees with hold
+	unstored    error           // why home exists only in memory, or nil
 
 	mu     sync.Mutex
 	status Status

@@ -365,7 +365,7 @@ func TestDroppedStolenKeyDropsItsMark(t *testing.T) {
 	})
 }
 
-func TestFullDiskInstallsNothing(t *testing.T) {
+func TestFullDiskServesFromMemory(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s, h, path := testSigner(1), &host{}, t.TempDir()
 		d, err := durable.Open(path)
@@ -385,8 +385,8 @@ func TestFullDiskInstallsNothing(t *testing.T) {
 			full = true
 			return offers(s, two)(p)
 		}, offers(s, two), offers(s, two), func(p nodeproto.Poll) (nodeproto.Answer, error) {
-			if h.serving() != 1 {
-				t.Error("installed on a full disk")
+			if h.serving() != 2 {
+				t.Error("did not install on a full disk")
 			}
 			full = false
 			return offers(s, two)(p)
@@ -421,8 +421,8 @@ func TestFullDiskBoots(t *testing.T) {
 		h := &host{}
 		three := s.artefact(3, 3)
 		src := &source{answers: []answer{offers(s, three), func(p nodeproto.Poll) (nodeproto.Answer, error) {
-			if h.serving() != 2 {
-				t.Errorf("serving %d on a full disk, want what it holds", h.serving())
+			if got := h.versions(); !slices.Equal(got, []uint64{2, 3}) {
+				t.Errorf("served %v on a full disk, want what it holds and then the offer", got)
 			}
 			full = false
 			return offers(s, three)(p)

@@ -178,6 +178,9 @@ func (s *Survey) addConnectedNode(n *model.Node, row *model.SnapshotRow, behindS
 	if behind := fleet.HeldBehind(n); len(behind) > 0 {
 		s.addOfNode(n, problem.HeldBehind, behind[0].Message, time.Time{})
 	}
+	if fleet.DiskFailed(n) {
+		s.addOfNode(n, problem.DiskFailed, fleet.CannotWrite, time.Time{})
+	}
 	if why, found := fleet.WhyNotServing(n, row, true); found {
 		s.addOfNode(n, problem.Code(why.Code), why.Message, time.Time{})
 		return

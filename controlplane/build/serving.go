@@ -37,6 +37,9 @@ func (r *Saved) ServingProblems(p model.Principal) []model.Problem {
 	needsAddresses := sync.OnceValue(func() bool { return r.publishesProxiedName(p) })
 	for _, n := range r.Nodes {
 		found := r.nodeProblems(p, &n)
+		if fleet.DiskFailed(&n) {
+			found = append(found, model.Problem{Code: string(problem.DiskFailed), Message: fleet.CannotWrite})
+		}
 		if fleet.LacksAddresses(&n) && needsAddresses() {
 			found = append(found, model.Problem{Code: string(problem.NoAddresses), Message: fleet.WithoutAddresses})
 		}

@@ -152,8 +152,11 @@ func (n *Standing) Version() uint64 {
 }
 
 // DiskFailed reports whether the node's last report is that it cannot write its state.
-func (n *Standing) DiskFailed() bool {
-	return n.LastError != nil && n.LastError.Code == nodeproto.CodeDiskFailed
+func (n *Standing) DiskFailed() bool { return DiskFailed(&n.Node) }
+
+// Unwritable counts the nodes in contact that cannot write their state.
+func (c *Census) Unwritable() int {
+	return len(c.filter(func(n *Standing) bool { return n.Presence.InContact() && n.DiskFailed() }))
 }
 
 // maxListedAbsent limits Absence.Nodes.

@@ -49,10 +49,13 @@ func (c *Census) inContact() []*Standing {
 
 // markRejections finds the nodes that cannot install the live version. If they are the majority,
 // the version is the likely cause. They then stay present, so that no wait reports success.
-func (c *Census) markRejections(current target) {
+func (c *Census) markRejections(current target, activatedAt time.Time) {
+	isRecent := c.now.Sub(activatedAt) <= Patience
 	rejecting := c.filter(func(n *Standing) bool {
 		failed := n.LastError != nil && n.LastError.Code != nodeproto.CodeHostFailed
-		return n.Presence == nodeproto.Present && failed && n.lacks(current)
+		// A node that could not write before the activation will serve it from memory.
+		mayFollow := isRecent && n.DiskFailed() && !n.AckedAt.After(activatedAt)
+		return n.Presence == nodeproto.Present && failed && !mayFollow && n.lacks(current)
 	})
 	majority := 2*len(rejecting) > len(c.inContact())
 	for _, n := range rejecting {

@@ -163,8 +163,8 @@ func (s *Presence) compareWithLive(ctx context.Context, c *Census) error {
 	if c.restored { // the stored acknowledgements do not show what nodes serve
 		return nil
 	}
-	c.markRejections(liveTarget(l))
 	activatedAt := s.clock.ToDatabase(l.Row.ActivatedAt)
+	c.markRejections(liveTarget(l), activatedAt)
 	c.markReleases(l.Version, activatedAt)
 	s.trends.noteLag(c, liveTarget(l), activatedAt)
 	return nil

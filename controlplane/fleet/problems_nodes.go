@@ -37,3 +37,11 @@ func WhyNotServing(n *model.Node, live *model.SnapshotRow, operator bool) (why m
 	}
 	return why, true
 }
+
+// CannotWrite describes problem.DiskFailed. It lacks its subject, the node.
+const CannotWrite = "cannot write to the state directory (disk_failed), so a restart can bring back an older version"
+
+// DiskFailed reports whether a node's last report is that it cannot write its state.
+func DiskFailed(n *model.Node) bool {
+	return n.LastError != nil && n.LastError.Code == nodeproto.CodeDiskFailed
+}

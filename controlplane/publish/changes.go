@@ -49,6 +49,7 @@ type ChangeView struct {
 	// Serving counts the nodes that have reported that they serve the change, out of Nodes.
 	Serving, Nodes int
 	Absent         fleet.Absence // the nodes that are not awaited
+	unwritable     int           // the nodes that cannot write their state
 	// Withheld, if set, says that held nodes lack the change. It is apart from Reason, because a published
 	// change with a Reason counts as one that had no effect.
 	Withheld *change.Reason
@@ -101,6 +102,7 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 		v.Reason = c.ExplainUpdate(v.Reason)
 	}
 	v.countNodes(nodes, since)
+	v.unwritable = nodes.Unwritable()
 	if !p.Operator {
 		if p.Scope == nil && !model.PublishesAsAdmin(p) || c.Author.UserID != p.UserID {
 			v.Rollout = ""
@@ -297,7 +299,8 @@ func (s *Changes) withAftermath(ctx context.Context, p model.Principal, v Change
 	v.FailuresRose = watched.OwnRises
 	v.watched = watched
 	v.Result = result.Of(result.Facts{
-		Change: c, Aftermath: watched, Reader: model.RightsOf(p, c.Workspace == p.Workspace), Now: s.clock.DatabaseNow(),
+		Unwritable: v.unwritable,
+		Change:     c, Aftermath: watched, Reader: model.RightsOf(p, c.Workspace == p.Workspace), Now: s.clock.DatabaseNow(),
 		Undone: v.Undone, PartlyUndone: v.Reason != nil && v.Reason.Code == change.CodePartlyUndone,
 		Delivery: result.Delivery{
 			Version: v.Version, Serving: v.Serving, Nodes: v.Nodes, Absent: result.AbsenceOf(v.Absent), IsUndo: c.Kind == change.KindRevert,

@@ -27,6 +27,7 @@ const (
 	codeClosedUntested = "closed_untested"
 	codeRequestsFailed = "requests_failed"
 	codeNodeFailed     = "node_failed"
+	codeDiskFailed     = "disk_failed"
 	codeSplitSessions  = "split_sessions"
 	codeChecksSkipped  = "checks_skipped"
 	codeNotReplayed    = "not_replayed"
@@ -82,6 +83,7 @@ var declarations = map[string]declaration{
 		remedy.ShowChecks, "gdn check list {zone}"),
 	codeRequestsFailed: warning("list the failed requests", remedy.ShowEvents, "gdn events {zone}"),
 	codeNodeFailed:     warning("see the state of the nodes", remedy.None, "gdn status"),
+	codeDiskFailed:     warning("free space there before any restart; list the nodes", remedy.ShowNodes, "gdn node list"),
 	codeSplitSessions:  warning("if they do not, turn on sticky sessions", remedy.EditPools, ""),
 	codeChecksSkipped:  warning("correct that, or drop the check", remedy.EditChecks, "gdn check rm {zone} NAME --now"),
 	codeMoreUntested:   gap("publish fewer zones at a time to see them", remedy.None, ""),

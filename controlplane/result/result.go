@@ -73,6 +73,9 @@ func AbsenceText(a *client.Absence) string {
 	return strings.Join(plural.WithRest(parts, a.Count), "; ")
 }
 
+// UnwritableText describes so many nodes that cannot write their state.
+func UnwritableText(nodes int) string { return plural.Count(nodes, "node") + " " + fleet.CannotWrite }
+
 // Statements returns the statement that the version is live, and then that about absent nodes, if any.
 func (d Delivery) Statements() []client.Statement {
 	l := list{version: d.Version}
@@ -102,9 +105,10 @@ func (d Delivery) Statements() []client.Statement {
 
 // Facts holds the state of a change when it is read.
 type Facts struct {
-	Change    *change.Change
-	Delivery  Delivery
-	Aftermath rollout.Aftermath
+	Change     *change.Change
+	Delivery   Delivery
+	Aftermath  rollout.Aftermath
+	Unwritable int // the nodes that cannot write their state
 	// Undone means that the live version has none of the change, and PartlyUndone that it has some.
 	Undone, PartlyUndone bool
 	Reader               remedy.Rights
@@ -144,6 +148,9 @@ func Of(f Facts) []client.Statement {
 	}
 	for _, text := range model.Given(c.Checks.Warnings, nil) {
 		l.say(client.CodeMayNotWork, text)
+	}
+	if f.Unwritable > 0 && !f.Undone {
+		l.say(codeDiskFailed, UnwritableText(f.Unwritable))
 	}
 	l.addDoubts(notes, seen.Trial)
 	l.addRises(seen.OwnRises, seen.OtherRises)

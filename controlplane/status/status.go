@@ -22,6 +22,7 @@ const (
 	MessageUnpublished = "Your saved configuration differs from what is being served. It goes live on the next apply."
 	MessagePublished   = "Everything you have saved is being served."
 	MessageNotServed   = "Your saved configuration is published, but nodes do not serve all of it."
+	messageNotStored   = "Your saved configuration is published, but some nodes cannot store it."
 	MessageBlocked     = "Some of your saved changes need attention before they can go live."
 
 	messageProblems  = "Your saved configuration is published, but some of it does not work."
@@ -143,6 +144,8 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 	return st, nil
 }
 
+func affectsServing(p model.Problem) bool { return p.Code != string(problem.DiskFailed) }
+
 // message summarises the report, starting with what needs someone to act.
 func (st *ConfigStatus) message() string {
 	needsApply := false
@@ -162,6 +165,8 @@ func (st *ConfigStatus) message() string {
 		return messageQueued
 	case st.HasUnpublishedChanges:
 		return messageAutomatic
+	case st.NotServed != nil && !slices.ContainsFunc(st.NotServed.Problems, affectsServing):
+		return messageNotStored
 	case st.NotServed != nil:
 		return MessageNotServed
 	case slices.ContainsFunc(st.Problems.Items, func(p fleet.Problem) bool { return p.Code != problem.Expiring }):

@@ -115,6 +115,7 @@ const (
 	NodeHeld        Code = "node_held"
 	HeldBehind      Code = "held_behind"
 	VersionRejected Code = "version_rejected"
+	DiskFailed      Code = "disk_failed"
 	NoAddresses     Code = "node_addresses_missing"
 	HostsUnknown    Code = "tls_hosts_unknown"
 	LimitReached    Code = "limit_reached"

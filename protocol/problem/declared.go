@@ -423,12 +423,16 @@ var ofNodes = []Declaration{{
 	Code: VersionRejected, Severity: Failing, Subject: Node, Cause: "A node has rejected a published version, or could not start from it.",
 	Fixes: checkNodes("remove the cause, then publish again or restart the node"),
 }, {
+	Code: DiskFailed, Severity: Failing, Subject: Node,
+	Cause: "A node cannot write to its state directory, so new versions are only in its memory.",
+	Fixes: checkNodes("free space on the node's disk or repair it, and do not restart the node first"),
+}, {
 	Code: NoAddresses, Severity: Failing, Subject: Node, Cause: "A node has no address to return for proxied names, so queries get SERVFAIL.",
 	Fixes: checkNodes("set GUARDYN_EDGE_ADDRESSES (--addresses) on the nodes, or turn their DNS off; " +
 		"in the Helm chart, set node.addresses or node.dns=false"),
 }, {
-	Code: LimitReached, Severity: Warning, Subject: Node, Cause: "A node has reached a limit on connections, open files, requests, tunnels or buffers within the last 30 seconds.",
-	Fixes: checkNodes("block the load if it is unwanted; otherwise raise the named limit on the node, or add a node"),
+	Code: LimitReached, Severity: Warning, Subject: Node, Cause: "A node has reached a limit on connections, open files, requests, tunnels, buffers or disk space within the last 30 seconds.",
+	Fixes: checkNodes("block the load if it is unwanted; otherwise raise the named limit on the node, free space on its disk, or add a node"),
 }, {
 	Code: HostsUnknown, Severity: Warning, Subject: Node, Cause: "A node cannot load so many certificates that it does not list them all.",
 	Fixes: checkNodes("read the node's log, and check GUARDYN_SECRET_IDENTITIES there"),

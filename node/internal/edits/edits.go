@@ -90,17 +90,6 @@ func (e *Zone) byState(later *zone.Zone) map[zonediff.State]zonediff.Edits {
 	return states
 }
 
-// UndoneBy reports whether the step from current to next reverses all of one zone's edits.
-func (s Set) UndoneBy(current, next *snapshot.Snapshot) bool {
-	from, to := s.ZonesIn(current), s.ZonesIn(next)
-	for name, e := range s {
-		if e.anyIn(from[name]) && e.undoneBy(from[name], to[name]) {
-			return true
-		}
-	}
-	return false
-}
-
 func (e *Zone) undoneBy(current, next *zone.Zone) bool {
 	if e.before == nil {
 		return next == nil

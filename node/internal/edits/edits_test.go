@@ -127,18 +127,3 @@ func TestBeginAndFollow(t *testing.T) {
 		})
 	}
 }
-
-func TestUndoneBy(t *testing.T) {
-	set := edits.Between(platform(t, "p=1"), platform(t, "p=2 /cart"))
-	for step, want := range map[[2]string]bool{
-		{"p=2 /cart /git", "p=1 /git"}: true,
-		{"p=2 /cart", "p=2"}:           false,
-		{"p=2 /cart", "p=3"}:           false,
-		{"p=1", "p=1 q=1"}:             false,
-		{"p=2 /cart", "-"}:             false,
-	} {
-		if set.UndoneBy(platform(t, step[0]), platform(t, step[1])) != want {
-			t.Errorf("%q is an undo: %t", step, !want)
-		}
-	}
-}

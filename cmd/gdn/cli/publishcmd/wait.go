@@ -91,6 +91,19 @@ func (a *Publisher) NoteAbsent(absent *client.Absence) {
 	}
 }
 
+// warnUnwritable counts the nodes that serve a version only from memory.
+func (a *Publisher) warnUnwritable(nodes []client.Node) {
+	count := 0
+	for _, n := range nodes {
+		if n.LastError != nil && n.LastError.Code == nodeproto.CodeDiskFailed && describe.Presence(n).InContact() {
+			count++
+		}
+	}
+	if count > 0 {
+		a.Notef("warning: %s\n", result.UnwritableText(count))
+	}
+}
+
 // servedError reports that some nodes do not serve the live version.
 type servedError struct {
 	message, hint, code string
@@ -174,6 +187,7 @@ func (a *Publisher) awaitArrival(ctx context.Context, c *client.Client, res live
 				if state.untried != nil {
 					a.Notef("  not in the rollout because of a recent start or a disk failure: %s\n", plural.FirstNames(state.untried, WaitNames))
 				}
+				a.warnUnwritable(nodes)
 				a.WarnDuplicated(nodes)
 				if len(state.skipped) > 0 {
 					a.Notef("  did not wait for these nodes, which are not yet on this version: %s\n",
