@@ -31,7 +31,7 @@ func (z *ZoneCoverage) details() *CoverageDetails { return cmp.Or(z.Details, new
 
 // EditCoverage says how much of one part of a change replay or the comparison of backends checked.
 type EditCoverage struct {
-	Kind string `json:"kind" doc:"What is counted: edit, learned, admitted, signed_in, urls, closed, unrepeatable, checks, auth, files or targets."`
+	Kind string `json:"kind" doc:"What is counted: edit, learned, admitted, signed_in, urls, closed, unrepeatable, checks, auth, files, targets or hosts."`
 	// Name is the rule or option for an edit, and the host for a backend.
 	Name    string `json:"name,omitempty" doc:"The edited rule or option, or the host whose backend changes."`
 	Checked uint64 `json:"checked" doc:"The samples that matched, or the URLs that were compared."`
@@ -51,6 +51,7 @@ const (
 	CoverageChecks       = "checks"       // the declared checks that the change can affect, on the node that passed most
 	CoverageFiles        = "files"        // a directory that was tested for files which its origin refuses
 	CoverageTargets      = "targets"      // the new targets of records outside the hosted zones
+	CoverageHosts        = "hosts"        // the front pages of the affected hosts without visitors, if they exceed the limit
 	// CoverageAuth tests a guard with a stranger's request. If it ran, Reason describes how that
 	// was refused. It is empty after any other outcome, which a warning describes.
 	CoverageAuth = "auth"
@@ -117,6 +118,9 @@ func (c *EditCoverage) text(zone string) string {
 		return fmt.Sprintf("%s: %s %s not checked", zone, plural.Count(int(left), "outside target"), wasOrWere(left))
 	case !c.isGap():
 		return ""
+	case c.Kind == CoverageHosts:
+		left := c.Total - c.Checked
+		return fmt.Sprintf("%s: %d of %d front pages %s not checked", zone, left, c.Total, wasOrWere(left))
 	case c.Kind == CoverageSignedIn:
 		return fmt.Sprintf("%s: no signed-in request is among the %s", zone, samples)
 	case c.Kind == CoverageURLs:
@@ -266,7 +270,7 @@ func (c *EditCoverage) add(other EditCoverage) {
 		}
 		return
 	}
-	if c.Kind != CoverageURLs && c.Kind != CoverageClosed && c.Kind != CoverageChecks {
+	if !slices.Contains([]string{CoverageURLs, CoverageClosed, CoverageChecks, CoverageHosts}, c.Kind) {
 		c.Checked, c.Total = c.Checked+other.Checked, c.Total+other.Total
 		return
 	}

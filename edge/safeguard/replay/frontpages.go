@@ -4,11 +4,15 @@ import (
 	"crypto/tls"
 	"maps"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge/safeguard/learned"
 	"github.com/guardyn-edge/guardyn/edge/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/affected"
 )
 
 // maxFrontPages limits the hosts of a zone whose front page is evaluated without samples.
@@ -34,9 +38,41 @@ func (z *zoneRun) reportFrontPages() {
 	maps.DeleteFunc(hosts, func(host string, _ bool) bool {
 		return strings.HasPrefix(host, "*") || !remaining[host] || z.After.Host(host) != z.change.After
 	})
-	for _, host := range slices.Sorted(maps.Keys(hosts))[:min(len(hosts), maxFrontPages)] {
+	if len(hosts) > maxFrontPages { // with fewer, comparing the zones costs more than it saves
+		reached := affected.Between(z.change.Before.Config, z.change.After.Config)
+		maps.DeleteFunc(hosts, func(host string, _ bool) bool { return reached.Spares(host) })
+	}
+	ordered := slices.Sorted(maps.Keys(hosts))
+	if len(ordered) > maxFrontPages {
+		z.omittedFrontPages = len(ordered) - maxFrontPages
+		ordered = z.editedFirst(ordered)[:maxFrontPages]
+	}
+	for _, host := range ordered {
 		z.checkFrontPage(host)
 	}
+}
+
+// editedFirst moves the hosts whose own site differs ahead of those that only a rule or setting reaches.
+func (z *zoneRun) editedFirst(hosts []string) []string {
+	var edited, others []string
+	was, now := z.change.Before.Config.LoadBalancers, z.change.After.Config.LoadBalancers
+	for _, host := range hosts {
+		name, _ := zone.ParseName(host) // the hosts come from names
+		if reflect.DeepEqual(was[name], now[name]) {
+			others = append(others, host)
+		} else {
+			edited = append(edited, host)
+		}
+	}
+	return append(edited, others...)
+}
+
+// frontPageCoverage reports the front pages that the limit has omitted, if any.
+func (z *zoneRun) frontPageCoverage() []evidence.EditCoverage {
+	if z.omittedFrontPages == 0 {
+		return nil
+	}
+	return []evidence.EditCoverage{{Kind: evidence.CoverageHosts, Checked: maxFrontPages, Total: uint64(maxFrontPages + z.omittedFrontPages)}}
 }
 
 func (z *zoneRun) checkFrontPage(host string) {

@@ -64,6 +64,8 @@ type zoneRun struct {
 	cached     []*cached
 	rewritten  []rewritten
 
+	omittedFrontPages int
+
 	// These are computed on first use.
 	past           *history
 	asked          *demand
@@ -130,7 +132,7 @@ func (z *zoneRun) report(comparer *dns.Comparer) {
 	z.reportUncheckedRemovals(comparer)
 	z.excuseRefusals()
 	z.combineEffects()
-	z.coverage.Details.Items = z.edits.report()
+	z.coverage.Details.Items = append(z.edits.report(), z.frontPageCoverage()...)
 }
 
 // takeTurn replays one request and one query. It returns false if the zone needs no more turns.

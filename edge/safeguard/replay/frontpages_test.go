@@ -1,0 +1,44 @@
+package replay
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+func TestFrontPagesBeyondTheLimit(t *testing.T) {
+	last := zone.MustName("s999.example.com")
+	manySites := func(z *zone.Zone) {
+		z.Pools = map[string]zone.Pool{"main": {Origins: []zone.Origin{{Name: "a", Address: "192.0.2.8:80"}}}}
+		z.LoadBalancers = map[zone.Name]zone.LoadBalancer{}
+		for i := range maxFrontPages + 200 {
+			label := fmt.Sprint("s", i)
+			record(label, "A", "192.0.2.1")(z)
+			z.Records[len(z.Records)-1].Proxied = true
+			z.LoadBalancers[zone.MustName(label+".example.com")] = zone.LoadBalancer{Pools: []string{"main"}}
+		}
+	}
+	closeLast := func(z *zone.Zone) {
+		z.LoadBalancers[last] = zone.LoadBalancer{Pools: []string{"main"}, Responses: map[string]zone.FixedResponse{"/": {Status: 404}}}
+	}
+	zoneWide := block(`http.path == "/x"`)
+	for name, c := range map[string]struct {
+		after   edits
+		omitted bool
+	}{
+		"one site":         {edits{manySites, closeLast}, false},
+		"a site and rules": {edits{manySites, closeLast, zoneWide}, true},
+	} {
+		impact := scenario{before: edits{manySites}, after: c.after}.replay(t)
+		if got := harmful(impact); len(got) != 1 || got[0].Name != last.String() {
+			t.Errorf("%s: got %q", name, impact.Harm())
+		}
+		untested := evidence.Untested(&impact.Zones[0])
+		if strings.Contains(untested, "201 of 1201 front pages") != c.omitted {
+			t.Errorf("%s: the gaps are %q", name, untested)
+		}
+	}
+}
