@@ -69,6 +69,7 @@ func (x *exchange) endVisit(end time.Time) {
 		traffic.ReportEnding(&x.visit, x.ending(status, end))
 	}
 	x.visit.End(status, end)
+	traffic.LearnAccess(&x.visit, x.r, &x.decision, status)
 }
 
 func (x *exchange) ending(status int, at time.Time) *traffic.Ending {

@@ -20,7 +20,7 @@ import (
 // 401 is used as its response.
 //
 // These tests are outside the limit on compared URLs, because no trial can find an opened page. A
-// zone's list has at most 64 refusals.
+// zone's list has at most 192 refusals.
 
 const servedToAnyone = "served to anyone"
 
@@ -35,7 +35,8 @@ func (p *plan) testClosed(ctx context.Context) {
 	defer cancel()
 	var running errgroup.Group
 	running.SetLimit(concurrencyIn(p.change.After))
-	for _, c := range p.cases {
+	usedFirst := func(a, b *urlCase) int { return trueFirst(a.used, b.used) }
+	for _, c := range slices.SortedStableFunc(slices.Values(p.cases), usedFirst) {
 		if p.urls == 0 || !c.isClosed() {
 			continue
 		}
@@ -105,6 +106,24 @@ func (p *plan) addOpened(all findings) {
 		if c.opens && c.gap != "" && !oldServes {
 			all.add(p.exposureOf(c.group.groupKey, &c.request, strconv.Itoa(c.storedStatus)))
 		}
+	}
+}
+
+// addUntested adds an effect for each host with a closed URL that signed-in clients use, and whose test
+// has no result. Other closed URLs only get a warning, because scanners supply hundreds of them.
+func (p *plan) addUntested(all findings) {
+	if p.patient { // the change is being served, and the first comparison has asked for consent
+		return
+	}
+	for _, c := range p.cases {
+		// A node without a share of the URLs leaves the test to the others.
+		if !c.used || !c.closedTested || c.closedGap == "" || c.judged {
+			continue
+		}
+		doubt := &harm{harmUntested, strconv.Itoa(c.storedStatus), "not tested, so it may be open (" + string(c.closedGap) + ")"}
+		e := p.effect(c.group.host, doubt, c.group.cause)
+		e.Example = c.example()
+		all.add(e)
 	}
 }
 

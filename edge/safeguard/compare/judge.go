@@ -26,6 +26,7 @@ const (
 	harmContent  = "backend content"
 	harmConnect  = "backend connection"
 	harmExposure = "backend exposure"
+	harmUntested = "untested refusal"
 	harmHeader   = "backend header " // followed by its name
 	harmLinks    = "backend links"
 	harmAsset    = "asset"
@@ -248,6 +249,7 @@ func (p *plan) result() *evidence.Impact {
 	p.addUnlisted(all)
 	p.addBrokenAssets(all)
 	p.addHeaders(all)
+	p.addUntested(all)
 	tests := p.tests(all) // the findings below have other sources
 	coverage.NeedsTrial = p.addFailedChecks(all) || coverage.NeedsTrial
 	coverage.NeedsTrial = p.addExposedFiles(all) || coverage.NeedsTrial

@@ -34,7 +34,7 @@ func (p *plan) addLearned() {
 	})
 	// Scanners ask for more closed files than a zone has protected pages.
 	slices.SortStableFunc(entries, func(a, b learned.Entry) int {
-		return cmp.Or(trueFirst(!traffic.ProbePath(a.Path), !traffic.ProbePath(b.Path)), trueFirst(!a.SignedIn, !b.SignedIn), b.Seen.Compare(a.Seen))
+		return cmp.Or(trueFirst(a.Used, b.Used), trueFirst(!traffic.ProbePath(a.Path), !traffic.ProbePath(b.Path)), trueFirst(!a.SignedIn, !b.SignedIn), b.Seen.Compare(a.Seen))
 	})
 	closed := 0
 	for i := range entries {
@@ -62,6 +62,7 @@ func (p *plan) addLearned() {
 		if e.Outcome() == learned.Worked {
 			c.visited, c.public = true, c.public || !e.SignedIn
 		} else if !c.closed && !e.SignedIn {
+			c.used = e.Used
 			c.closed, c.preferred = true, closed < preferredClosed && c.turn == 0
 			if !e.Opened() {
 				c.storedStatus = e.Status

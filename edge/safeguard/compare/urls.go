@@ -39,6 +39,8 @@ type urlCase struct {
 	// closed is set if the origin has refused the URL to several anonymous clients. preferred moves it
 	// ahead of the busiest pages.
 	closed, preferred bool
+	// used is set if the URL is closed, and signed-in clients get it.
+	used bool
 	// private is set if the URL must not leave the node.
 	private bool
 	// replica is set if the request gains an origin, and keeps the old ones.

@@ -17,6 +17,7 @@ import (
 const (
 	maxWorking  = 256 // requests that worked
 	maxRefusals = 64  // requests that were refused, or found no page
+	maxUsed     = 128 // pages that strangers were refused, and that signed-in clients use
 	// assuredNames is no limit. The DNS questions beyond it are the first to go when memory is short.
 	assuredNames = 128
 	// MaxAge is how long an entry lasts after a client last used it.
@@ -51,6 +52,8 @@ type Entry struct {
 	Last int `json:"last,omitzero"`
 	// Move is nil unless the entry is closed, and a change may have opened its URL.
 	Move *Move `json:"move,omitzero"`
+	// Used means that the entry is closed, and that a signed-in client has got its page.
+	Used bool `json:"used,omitzero"`
 	// Local means that the node itself generated the response.
 	Local    bool  `json:"local,omitzero"`
 	Response Lines `json:"response,omitempty"`
@@ -146,10 +149,11 @@ type section int
 const (
 	working section = iota
 	refusals
+	used
 	names
 )
 
-var sectionLimits = [...]int{working: maxWorking, refusals: maxRefusals, names: assuredNames}
+var sectionLimits = [...]int{working: maxWorking, refusals: maxRefusals, used: maxUsed, names: assuredNames}
 
 func (e *Entry) section() section {
 	switch {
@@ -157,6 +161,8 @@ func (e *Entry) section() section {
 		return names
 	case e.Outcome() == Worked:
 		return working
+	case e.Used:
+		return used
 	}
 	return refusals
 }
@@ -165,6 +171,8 @@ func (e *Entry) section() section {
 type List struct {
 	Sightings Sightings
 
+	// refused counts the clients of PutRefusal, so that a scan does not displace the other sightings.
+	refused Sightings
 	entries map[uint64]*Entry
 	counts  [len(sectionLimits)]int
 	bytes   int64
@@ -176,7 +184,7 @@ type List struct {
 
 // Size returns the memory that l uses, in bytes.
 func (l *List) Size() int64 {
-	size := l.Sightings.size() + l.askedOnceSize()
+	size := l.Sightings.size() + l.refused.size() + l.askedOnceSize()
 	if len(l.entries) == 0 {
 		return size
 	}
@@ -250,6 +258,7 @@ func (e *Entry) merge(old *Entry) {
 		e.From = 0
 	}
 	e.HadQuery = e.HadQuery && old.HadQuery
+	e.Used = old.Used
 	e.Parameters = JoinParameters(strings.Fields(old.Parameters + " " + e.Parameters))
 	e.Clients = max(e.Clients, old.Clients)
 	if e.Bare.Clients == 0 { // this request had a query, and says nothing about the bare path
@@ -300,6 +309,7 @@ func (l *List) Expire(now time.Time) (changed bool) {
 		l.entries = maps.Collect(maps.All(l.entries)) // a map does not shrink
 	}
 	l.Sightings.expire(now)
+	l.refused.expire(now)
 	l.expireAskedOnce(now)
 	return changed
 }
@@ -308,7 +318,8 @@ func (l *List) Expire(now time.Time) (changed bool) {
 // whether that has cost a DNS question.
 func (l *List) Trim(bytes int64) (droppedQuestion bool) {
 	l.Sightings.trim(bytes / 2)
-	for _, s := range [...]section{working, refusals} {
+	l.refused.trim(min(bytes/4, bytes-listOverhead-l.bytes-l.Sightings.size()-l.askedOnceSize())) // it displaces no entry
+	for _, s := range [...]section{working, refusals, used} {
 		for l.counts[s] > sectionLimits[s] {
 			l.remove(l.leastNeeded(s))
 		}
@@ -337,11 +348,14 @@ func (l *List) fullest() (fullest section) {
 	return fullest
 }
 
-// area is the same for the entries of one name, method and first path segment. All missing pages
-// share one, because scanners ask for many.
+// area is the same for the entries of one name, method and first path segment. Scanners ask for many
+// paths, so all missing pages share one area, and so do the refusals of a host.
 func (e *Entry) area() uint64 {
 	if e.Outcome() == Missing {
 		return 0
+	}
+	if e.Outcome() == Closed {
+		return maphash.String(seed, e.Name)
 	}
 	segment, _, _ := strings.Cut(strings.TrimPrefix(e.Path, "/"), "/")
 	return maphash.Comparable(seed, [...]string{e.Name, e.Method, segment})

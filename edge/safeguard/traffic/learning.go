@@ -78,11 +78,15 @@ func (v *Visit) learn(status int) {
 			e.TLSVersion = tls.VersionTLS13
 		}
 		withheld, changed := l.followMoves(list, &e)
+		if e.SignedIn && !v.local && isServed(status) { // LearnAccess knows fewer kinds of credential
+			changed = list.MarkUsed(e.Name, e.Path, e.Seen) || changed
+		}
 		changed = list.Record(&e) || changed
 		if withheld || isServerError || !l.locate(&e, list) {
 			return changed
 		}
-		return list.Put(e) || changed
+		changed = list.Put(e) || changed
+		return v.recorder.protected.follow(list, &e) || changed
 	})
 }
 

@@ -106,6 +106,7 @@ func (r *Recorder) ageLists(states []*zoneState) {
 			if s.list.Expire(r.now()) {
 				r.listEdits.Add(1)
 			}
+			r.protected.renew(&s.list.List)
 			r.chargeList(s, s.list.owner)
 		}
 		s.mu.Unlock()
@@ -186,7 +187,7 @@ func RestoreLists(r *Recorder, view *edge.View, data []byte) error {
 			if !list.Has(&e) { // otherwise a client has just used it
 				list.Put(e)
 			}
-			return false
+			return r.protected.follow(list, &e)
 		})
 	})
 	if outdated {

@@ -41,6 +41,7 @@ type Recorder struct {
 	running     sync.Map     // the zoneStates whose table may have a run, by zone.ID
 	moved       sync.Map     // the zoneStates whose list may have a learned.Move, by zone.ID
 	redirects   redirectChains
+	protected   protectedPages
 
 	exemplarBytes fair.Budget
 	// exemplarHolders has each owner's number of zones with exemplars, at the last sweep.
