@@ -65,3 +65,24 @@ func TestImportIDOfARecordCanHaveSlashes(t *testing.T) {
 		t.Errorf("got %v, want %v; %v", got, want, resp.Diagnostics)
 	}
 }
+
+func TestOmittedHTTPSOnlyKeepsTheValueOfAnExistingSite(t *testing.T) {
+	at := address{apex, []string{"www.example.com"}}
+	write := func(from *gitops.Zone, options fields) (*gitops.Zone, bool) {
+		options["origins"] = []string{"http://192.0.2.1"}
+		z, _, err := siteItem{}.write(from, at, options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		next, _ := gitops.FromConfig(z)
+		return next, z.LoadBalancers[zone.MustName(at.key[0])].HTTPSOnly
+	}
+	for want, all := range map[bool][]fields{true: {{}, {"https_only": true, "tls": "none"}}, false: {{"https_only": false}, {"tls": "none"}}} {
+		for _, options := range all {
+			live, created := write(gitops.NewZone(apex), options)
+			if _, updated := write(live, fields{"cache": true}); created != want || updated != want {
+				t.Errorf("%v: https_only is %t, and %t after an update without it", options, created, updated)
+			}
+		}
+	}
+}
