@@ -35,10 +35,10 @@ func withReports(reports http.HandlerFunc) http.HandlerFunc {
 
 func officeHost(i int) string { return fmt.Sprintf("site%d.example.com", i) }
 
-// startOffices publishes sites of officeApp in one zone.
-func startOffices(t *testing.T, sites int) fleet {
+// startOffices publishes sites of one application in one zone.
+func startOffices(t *testing.T, sites int, app http.HandlerFunc) fleet {
 	r := repository{fleet: startFleet(t, 1), dir: t.TempDir()}
-	origin := r.Serve(":0", officeApp)
+	origin := r.Serve(":0", app)
 	var file strings.Builder
 	for i := range sites {
 		fmt.Fprintf(&file, "  %s: {origins: http://%s, tls: none}\n", officeHost(i), origin)
@@ -53,7 +53,7 @@ func TestNoMoveOpensARefusedPageOfAQuietSite(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		t.Run(fmt.Sprint("restart=", restart), func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
-				f := startOffices(t, sites)
+				f := startOffices(t, sites, officeApp)
 				node := f.Nodes[0]
 				scan := func(from, to int) {
 					for i := from; i < to; i++ {
@@ -97,11 +97,15 @@ func TestNoMoveOpensARefusedPageOfAQuietSite(t *testing.T) {
 
 func TestUntestedRefusalNeedsConsentOnlyIfSignedInClientsUseThePage(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		f := startOffices(t, 2)
-		slow := f.Serve(":0", withReports(func(w http.ResponseWriter, r *http.Request) {
-			wait.Sleep(r.Context(), time.Minute)
-			adminPage(w, r)
-		}))
+		// Neither origin responds to the node in time, so the comparison finds no difference.
+		overloaded := withReports(func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get("X-Guardyn-Repeat") != "" {
+				wait.Sleep(r.Context(), time.Minute)
+			}
+			officeApp(w, r)
+		})
+		f := startOffices(t, 2, overloaded)
+		slow := f.Serve(":0", overloaded)
 		for i := range 2 {
 			f.crowd(4, "GET", "http://"+officeHost(i)+payPath)
 		}

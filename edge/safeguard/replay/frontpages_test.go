@@ -11,14 +11,12 @@ import (
 
 func TestFrontPagesBeyondTheLimit(t *testing.T) {
 	last := zone.MustName("s999.example.com")
-	manySites := func(z *zone.Zone) {
+	manyHosts := func(z *zone.Zone) {
 		z.Pools = map[string]zone.Pool{"main": {Origins: []zone.Origin{{Name: "a", Address: "192.0.2.8:80"}}}}
-		z.LoadBalancers = map[zone.Name]zone.LoadBalancer{}
+		z.LoadBalancers = map[zone.Name]zone.LoadBalancer{last: {Pools: []string{"main"}}}
 		for i := range maxFrontPages + 200 {
-			label := fmt.Sprint("s", i)
-			record(label, "A", "192.0.2.1")(z)
+			record(fmt.Sprint("s", i), "A", "192.0.2.1")(z)
 			z.Records[len(z.Records)-1].Proxied = true
-			z.LoadBalancers[zone.MustName(label+".example.com")] = zone.LoadBalancer{Pools: []string{"main"}}
 		}
 	}
 	closeLast := func(z *zone.Zone) {
@@ -29,10 +27,10 @@ func TestFrontPagesBeyondTheLimit(t *testing.T) {
 		after   edits
 		omitted bool
 	}{
-		"one site":         {edits{manySites, closeLast}, false},
-		"a site and rules": {edits{manySites, closeLast, zoneWide}, true},
+		"one site":         {edits{manyHosts, closeLast}, false},
+		"a site and rules": {edits{manyHosts, closeLast, zoneWide}, true},
 	} {
-		impact := scenario{before: edits{manySites}, after: c.after}.replay(t)
+		impact := scenario{before: edits{manyHosts}, after: c.after}.replay(t)
 		if got := harmful(impact); len(got) != 1 || got[0].Name != last.String() {
 			t.Errorf("%s: got %q", name, impact.Harm())
 		}
