@@ -236,10 +236,15 @@ func TestDiskFillsAtEveryStepWithChunks(t *testing.T) {
 			}
 			return
 		}
-		if h.served[0] != 1 || h.serving() == 1 && (status.LastError == nil || status.LastError.Code != "disk_failed") {
+		if h.served[0] != 1 || h.serving() != 2 {
 			t.Errorf("step %d: served %v with error %+v", at, h.served, status.LastError)
 		}
-		if got := served(t, dir, 2, 3); len(got) < 2 || got[0] < h.serving() || got[0] > 2 || got[len(got)-1] != 3 {
+		// A restart loses the version only if the node has reported that it could not store it.
+		least := h.serving()
+		if status.LastError != nil && status.LastError.Code == "disk_failed" {
+			least = 1
+		}
+		if got := served(t, dir, 2, 3); len(got) < 2 || got[0] < least || got[0] > 2 || got[len(got)-1] != 3 {
 			t.Errorf("step %d: served %v, and %v once the disk had space", at, h.served, got)
 		}
 	}
