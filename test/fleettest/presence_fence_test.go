@@ -84,7 +84,7 @@ func TestOutdatedNodeAsksForNoTraffic(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startAdvertised(t)
 		stale := f.Nodes[0]
-		repair := f.breakDisk(stale)
+		repair := f.damageVersions(stale)
 		f.publishRecord()
 		f.wantUndisturbed(25 * time.Second)
 		elapse(15 * time.Second)
@@ -161,8 +161,8 @@ func TestFaultsOfThePlatformFenceNoNode(t *testing.T) {
 			}
 		},
 		"most nodes cannot install a version": func(f *advertised) {
-			f.breakDisk(f.Nodes[0])
-			f.breakDisk(f.Nodes[1])
+			f.damageVersions(f.Nodes[0])
+			f.damageVersions(f.Nodes[1])
 			f.publishRecord()
 			f.wantUndisturbed(time.Minute)
 			wantText(f.t, f.lastChange().State, client.ChangePublished)
@@ -215,24 +215,16 @@ func TestControlPlanesAgreeOnPresence(t *testing.T) {
 	})
 }
 
-func TestOneOfTwoNodesIsFencedForItsDisk(t *testing.T) {
+func TestNoNodeIsFencedForItsDisk(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startAdvertised(t)
-		f.gdn(exitGood, "node", "rm", "edge-3")
-		repair := f.breakDisk(f.Nodes[0])
-		f.publishRecord()
-		elapse(45 * time.Second)
-		f.wantReady(false, f.Nodes[0])
-		f.wantReady(true, f.Nodes[1])
-
-		// The last node that serves the change is never fenced, although its disk fails too.
-		f.breakDisk(f.Nodes[1])
+		f.breakDisk(f.Nodes[0])
 		f.Edit("v TXT 2")
 		f.gdn(exitGood, "apply", "--direct", "--accept-disruption")
 		elapse(45 * time.Second)
-		f.wantReady(true, f.Nodes[1])
-		repair()
-		elapse(70 * time.Second)
-		f.wantReady(true, f.Nodes[0])
+		f.wantReady(true, f.Nodes...)
+		if got, want := f.Nodes[0].Status().Version, f.Nodes[1].Status().Version; got != want {
+			t.Errorf("the node serves v%d, want v%d", got, want)
+		}
 	})
 }

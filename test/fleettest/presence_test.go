@@ -83,7 +83,6 @@ var absences = []struct {
 			elapse(time.Second)
 		}
 	}},
-	{"out of disk", fleet.breakDisk},
 }
 
 func TestChangesContinueWithoutAnAbsentNode(t *testing.T) {
@@ -126,6 +125,20 @@ func TestChangesContinueWithoutAnAbsentNode(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestChangesContinueWithANodeThatIsOutOfDisk(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 5)
+		f.breakDisk(f.Nodes[0])
+		f.within(45*time.Second, "the move", func() {
+			f.prints([]string{"change", "wait", f.sendMove("2").ID}, "live on 5 nodes")
+		})
+		if ro := f.WantState(client.CurrentRollout, barrier.Confirmed); ro.EpochSize != 4 {
+			t.Errorf("the trial had %d members, want 4", ro.EpochSize)
+		}
+		f.serves("2", "page")
+	})
 }
 
 func TestTrialOmitsNodesThatKeepRestartingOrNeverStarted(t *testing.T) {

@@ -1,6 +1,8 @@
 package fleettest_test
 
 import (
+	"bytes"
+	"io"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
@@ -12,10 +14,31 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/host/edgehost"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/test/fleettest/rig"
 )
 
 // delayVersions makes previews reach the first node before the versions that precede them.
 func delayVersions(t *testing.T, f fleet, delay time.Duration) {
+	f.interceptVersions(f.Nodes[0], func(*http.Response) { wait.Sleep(t.Context(), delay) })
+	elapse(5 * time.Second)
+}
+
+// damageVersions keeps a node in contact, but makes it reject each version that it polls for.
+func (f fleet) damageVersions(n *rig.Node) (repair func()) {
+	f.interceptVersions(n, func(r *http.Response) {
+		body, _ := io.ReadAll(r.Body) // a short body is damaged too
+		r.Body.Close()
+		if len(body) > 0 {
+			body[len(body)-1] ^= 1
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+	})
+	elapse(time.Second)
+	return func() { n.Reconfigure(func(c *edgehost.EdgeConfig) { c.APIURL = f.URL }) }
+}
+
+// interceptVersions restarts a node behind a proxy, which calls edit with each version that it relays.
+func (f fleet) interceptVersions(n *rig.Node, edit func(*http.Response)) {
 	target, err := url.Parse(f.URL)
 	f.Must(target, err)
 	proxy := httputil.NewSingleHostReverseProxy(target)
@@ -23,13 +46,12 @@ func delayVersions(t *testing.T, f fleet, delay time.Duration) {
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
 	proxy.ModifyResponse = func(r *http.Response) error {
 		if r.Request.URL.Path == "/v1/node/config" && r.StatusCode == http.StatusOK {
-			wait.Sleep(t.Context(), delay)
+			edit(r)
 		}
 		return nil
 	}
 	address := f.Serve(":0", proxy.ServeHTTP)
-	f.Nodes[0].Reconfigure(func(c *edgehost.EdgeConfig) { c.APIURL = "http://" + address })
-	elapse(5 * time.Second)
+	n.Reconfigure(func(c *edgehost.EdgeConfig) { c.APIURL = "http://" + address })
 }
 
 func TestChangeIsNotBlamedForAVersionThatANodeStillInstalls(t *testing.T) {

@@ -47,7 +47,7 @@ func TestStatusCountsNodesThatServeTheCallersZones(t *testing.T) {
 		delivered(leaving.admin, 2)
 		first := f.status(quiet.Client).Live.Version
 
-		f.breakDisk(f.Nodes[1]) // it stays in contact, but installs nothing
+		f.damageVersions(f.Nodes[1]) // it stays in contact, but installs nothing
 		busy.send(changeSet(op("add", "k", "TXT", "text")))
 		f.Must(nil, leaving.admin.DeleteZone(ctx, "old.example"))
 		f.Must(f.API.Apply(ctx, client.ApplyRequest{AcceptDisruption: true}))
@@ -58,7 +58,7 @@ func TestStatusCountsNodesThatServeTheCallersZones(t *testing.T) {
 		f.wantDelivery(busy.Client, 1, 2)
 
 		// After a rollback, the remaining node's version is newer than the live one.
-		f.breakDisk(f.Nodes[0])
+		f.damageVersions(f.Nodes[0])
 		f.Must(f.API.Rollback(ctx, client.RollbackRequest{Version: first, AcceptDisruption: true, Discard: true}))
 		quiet.send(changeSet(op("add", "k", "TXT", "text")))
 		f.wantDelivery(busy.Client, 1, 2)
