@@ -92,10 +92,10 @@ func TestOutdatedNodeAsksForNoTraffic(t *testing.T) {
 		f.wantAddresses(2, f.Nodes...)
 		f.serves("1", "page", stale)
 
-		f.Disconnect(stale.Name)
+		stale.Host.Disconnect(f.Local) // which runs its proxy
 		elapse(16 * time.Second)
 		f.wantReady(true, stale)
-		f.Reconnect(stale.Name)
+		stale.Host.Reconnect(f.Local)
 		repair()
 		elapse(5 * time.Second)
 		f.wantUndisturbed(time.Second)
