@@ -39,7 +39,7 @@ func (rule *Rule) Take(l *ratelimit.Limiter, r *Request, now time.Time) time.Dur
 	if rule.key == nil {
 		return l.TakeAddr(rule.Limit, r.Client, now)
 	}
-	if rule.isAmbiguous(r) || rule.keyReadsTarget && rule.OtherNames(r) != nil {
+	if rule.isAmbiguous(r) || rule.keyedNames(r) != nil {
 		for _, key := range rule.Keys(r) {
 			if wait := l.Take(rule.Limit, key, now); wait > 0 {
 				return wait

@@ -94,15 +94,26 @@ func (rule *Rule) OtherNames(r *Request) (found []string) {
 	}
 	namesLonger := false
 	for _, name := range r.pathNames() {
-		// A scanner list with /config must not close /config.js.
-		ignoresFormat := name.Steps.Has(filepaths.WithoutFormat) && rule.Action == zone.ActionBlock
-		// An exception for /admin/login/ must not be lost at /admin/login.
-		isDecided := namesRequested && name.Steps != 0 || namesLonger && name.IsTrimmed()
-		if !ignoresFormat && !isDecided {
+		switch {
+		case name.Steps.Has(filepaths.WithoutFormat) && rule.Action == zone.ActionBlock:
+			// A scanner list with /config must not close /config.js.
+		case namesRequested && name.Steps != 0:
+			// Only its case can still differ.
+		case namesLonger && name.IsTrimmed():
+			// An exception for /admin/login/ must not be lost at /admin/login.
+		default:
 			found, namesLonger = rule.appendSpellings(found, r, name)
 		}
 	}
 	return found
+}
+
+// keyedNames returns the other names that may give a rate limit another key.
+func (rule *Rule) keyedNames(r *Request) []string {
+	if !rule.keyReadsTarget {
+		return nil
+	}
+	return rule.OtherNames(r)
 }
 
 // appendSpellings appends the spellings of name for which the rule matches. isNamed reports whether the
@@ -136,8 +147,10 @@ func (rule *Rule) appendSpellings(found []string, r *Request, name filepaths.Nam
 
 // dependsOnCaseOfRest reports whether the rule must also see in lower case what follows a prefix.
 func (rule *Rule) dependsOnCaseOfRest() bool {
-	use := rule.naming.use
-	return use == expr.PathByText || use == expr.PathByStart && rule.keyReadsTarget
+	if rule.naming.use == expr.PathByStart {
+		return rule.keyReadsTarget
+	}
+	return rule.naming.use == expr.PathByText
 }
 
 // appendSpelling appends one spelling of name, if the rule matches it.

@@ -119,7 +119,10 @@ func (c *comparison) openedPHPName(host zone.Name, was, now zone.LoadBalancer, p
 	}
 	short, wasCovered := filepaths.ShortPrefix(was, prefix)
 	_, isCovered := filepaths.ShortPrefix(now, prefix)
-	if !wasCovered || isCovered || NeedsAuth(now, short) || len(c.now.rulesFor(host, selectsBackend)) == 0 {
+	if !wasCovered || isCovered {
+		return ""
+	}
+	if NeedsAuth(now, short) || len(c.now.rulesFor(host, selectsBackend)) == 0 {
 		return ""
 	}
 	return short

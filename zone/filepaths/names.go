@@ -75,7 +75,8 @@ func ServingAt(site zone.LoadBalancer, name string) Serving {
 		if o.Strip {
 			s.Strip = name
 		}
-		if o.Strip || o.Pool != "" || o.Files != nil && o.Files.Fallback != zone.FallbackOrigin {
+		hasOnlyFiles := o.Files != nil && o.Files.Fallback != zone.FallbackOrigin
+		if o.Strip || o.Pool != "" || hasOnlyFiles { // such a prefix inherits no stripping
 			break
 		}
 	}

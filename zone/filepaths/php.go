@@ -92,7 +92,8 @@ func WithoutFrontScript(name string) (string, bool) {
 		return "", false
 	}
 	rest, isAtTop := strings.CutPrefix(name, FrontScript)
-	if isAtTop && len(rest) > 1 && rest[0] == '/' && !hasFrontScript(rest) { // the usual form needs no copy
+	isPage := len(rest) > 1 && rest[0] == '/'
+	if isAtTop && isPage && !hasFrontScript(rest) { // the usual form needs no copy
 		return rest, true
 	}
 	match := frontScripts.FindStringIndex(name)

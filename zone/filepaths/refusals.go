@@ -38,7 +38,8 @@ func (all Refusals) Covering(path string, s *Serving) (refused string, ok bool) 
 				continue
 			}
 			// A 410 hides nothing, and the page has often moved to a similar path.
-			if !r.isGone || s.IsCertain(name) && r.path == name.Path {
+			isSamePage := s.IsCertain(name) && r.path == name.Path
+			if !r.isGone || isSamePage {
 				return r.path, true
 			}
 		}

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/guardyn-edge/guardyn/internal/text/lazyregexp"
 )
 
 // MaxDirectory limits the path of a directory, in bytes.
@@ -62,21 +60,22 @@ func IsPHP(name string) bool {
 	return false
 }
 
-// backupSuffix matches what editors and people append to the name of a copy.
-var backupSuffix = lazyregexp.New(`(?i)([~#]|[._-](bak|backup|old|orig|save|swp|[0-9~]))[0-9.~_-]*$`)
+// backupWords are what editors and people append to the name of a copy, besides numbers and signs.
+var backupWords = [...]string{"bak", "backup", "old", "orig", "save", "swp"}
 
 // IsPHPSource is like IsPHP, but includes copies such as config.php.bak and config.php~. A page or an
 // archive such as function.php.html or tool.php.zip is no copy.
 func IsPHPSource(name string) bool {
-	if !strings.Contains(strings.ToLower(name), ".ph") { // spares most files the pattern
-		return false
-	}
+	name = strings.ToLower(name)
 	for !IsPHP(name) {
-		suffix := backupSuffix().FindString(name)
-		if suffix == "" {
+		original := strings.TrimRight(name, "0123456789.~#_-")
+		for _, word := range backupWords {
+			original = strings.TrimSuffix(original, word)
+		}
+		if original == name {
 			return false
 		}
-		name = strings.TrimSuffix(name, suffix)
+		name = original
 	}
 	return true
 }
