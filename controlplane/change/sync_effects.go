@@ -172,8 +172,10 @@ func (r *reversals) ofRules(phase zone.Phase) {
 		if !protects || state == zonediff.Live || reported[edits[i].To] {
 			continue
 		}
-		_, isCovered := exposure.CoveringBlock(r.current.Rulesets[phase], edits[i].To, r.next.Rulesets[phase])
-		if isCovered && !edits[i].Moved { // a wider block keeps the edit of a rule, but not its position
+		// A wider block keeps the edit of a rule, but not its position, nor an edit that has narrowed that block.
+		wider, isCovered := exposure.CoveringBlock(r.current.Rulesets[phase], edits[i].To, r.next.Rulesets[phase])
+		wasNarrowed := exposure.HasRule(r.base.Rulesets[phase], wider) && !exposure.HasRule(r.current.Rulesets[phase], wider)
+		if isCovered && !edits[i].Moved && !wasNarrowed {
 			continue
 		}
 		reported[edits[i].To] = true

@@ -170,6 +170,8 @@ var _ = verdictRows(
 	syncRow("a file with an older block", "reverses_protection",
 		ruleStory("custom", fmt.Sprintf(officeRule, 9), fmt.Sprintf(officeRule, 10), http.StatusForbidden, http.StatusForbidden)),
 	syncRow("a file that widens a new block", "", mergedRuleStory(logRule, hrPathBlock, widerHRPathBlock, http.StatusForbidden)),
+	syncRow("a file that widens a block again", "reverses_protection",
+		mergedRuleStory(widerHRPathBlock, hrPathBlock, widerHRPathBlock, http.StatusForbidden)),
 	syncRow("a file that narrows a new block", "reverses_protection", mergedRuleStory(logRule, widerHRPathBlock, hrPathBlock, http.StatusForbidden)),
 	syncRow("a file that widens a block behind an allow rule", "reverses_protection",
 		mergedRuleStory(allowPosts, hrPathBlock+", "+allowPosts, allowPosts+", "+widerHRPathBlock, http.StatusForbidden)),

@@ -14,8 +14,7 @@ type condition struct {
 	hosts expr.Values
 	paths paths
 	lists map[string]expr.Direction
-	// alternatives is empty if they are unknown.
-	alternatives map[expr.Alternative]bool
+	logic *expr.Logic // nil if it is unknown
 }
 
 // conditions caches by expression, because compiling is slow, and a rollback
@@ -53,18 +52,13 @@ func compile(expression string) condition {
 	}
 	need := checked.Need()
 	c := condition{hosts: need.Host, paths: slices.Concat(need.Path.Exact, need.Path.Prefixes), lists: expr.ListDirections(checked)}
-	c.alternatives, _ = expr.Alternatives(checked) // without them, c implies nothing
+	c.logic, _ = expr.LogicOf(checked) // without it, c implies nothing
 	return c
 }
 
 // implies reports whether other provably matches every request that c matches.
 func (c condition) implies(other condition) bool {
-	for a := range c.alternatives {
-		if !other.alternatives[a] {
-			return false
-		}
-	}
-	return len(c.alternatives) > 0
+	return c.logic != nil && other.logic != nil && c.logic.Implies(other.logic)
 }
 
 // HostsOf returns the names to which a rule is limited, if it lists any.

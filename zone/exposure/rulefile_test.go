@@ -1,6 +1,7 @@
 package exposure
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -56,6 +57,12 @@ func TestOnlyAWiderBlockLosesNothing(t *testing.T) {
 		office    = x + " && ip.src != " + ann
 		anyHeader = `http.headers.exists(h, h == "a" || h == "b")`
 	)
+	nested := func(e string) string {
+		for i := range 12 {
+			e = fmt.Sprintf(`(%s || http.query == "a%d") && http.uri != "/b%[2]d"`, e, i)
+		}
+		return e
+	}
 	for _, c := range []struct {
 		name, live, file string
 		isKept           bool
@@ -66,8 +73,15 @@ func TestOnlyAWiderBlockLosesNothing(t *testing.T) {
 		{"alternatives become a list", "block " + x + " || " + y, "block " + both, true},
 		{"a further alternative", "block " + office, "block " + office + " || " + y, true},
 		{"an alternative to a macro", "block " + anyHeader, "block " + y + " || " + anyHeader, true},
+		{"a longer list inside a condition", "block " + office, "block " + both + " && ip.src != " + ann, true},
+		{"an alternative inside a condition", "block " + x + " && " + ban, "block " + ban + " && (" + y + " || " + x + ")", true},
+		{"fewer exempt addresses", "block !(ip.src in [" + ann + ", " + bob + "])", "block ip.src != " + bob, true},
+		{"a condition less", "block " + office, "block " + x, true},
+		{"deep nesting", "block " + nested(x), "block " + nested(both), true},
 		{"behind the same allow rule", "allow " + ban + "; block " + x, "allow " + ban + "; block " + both, true},
 
+		{"deep nesting that narrows", "block " + nested(both), "block " + nested(x), false},
+		{"a negated comparison that can fail", "block http.path != string(int(http.query))", "block !(http.path != string(int(http.query)))", false},
 		{"a narrower list", "block " + both, `block http.path in ["/x", "/z"]`, false},
 		{"a list becomes a value", "block " + both, "block " + x, false},
 		{"a lost alternative", "block " + x + " || " + ban, "block " + both, false},
