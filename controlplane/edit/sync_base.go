@@ -11,8 +11,6 @@ import (
 	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
 
-const codeMaintenanceKept = "maintenance_kept"
-
 // pauseWarnings names the sites that stay paused, although their file does not say so.
 func pauseWarnings(want *gitops.Zone) (warnings []plan.Problem) {
 	for _, host := range want.Paused() {
@@ -21,7 +19,7 @@ func pauseWarnings(want *gitops.Zone) (warnings []plan.Problem) {
 		}
 		const cause = "the site stays paused, because its file has no maintenance key"
 		warnings = append(warnings, plan.Problem{
-			Zone: want.Name, Object: "site " + host, Code: codeMaintenanceKept, Cause: cause,
+			Zone: want.Name, Object: "site " + host, Code: gitops.CodeMaintenanceKept, Cause: cause,
 			Message: cause + "; resume it with gdn site set " + host + " --maintenance=false --now",
 		})
 	}

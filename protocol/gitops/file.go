@@ -45,7 +45,7 @@ func (s *Zone) Document(modules map[string][]byte) (text []byte, err error) {
 }
 
 // Export is like Document, but writes a site under sites if it has site options and nothing is lost.
-// It omits the maintenance key.
+// It writes the maintenance key only for SetsMaintenance.
 func (s *Zone) Export(modules map[string][]byte) ([]byte, error) {
 	resumed, err := s.withoutPauses()
 	if err != nil {

@@ -32,6 +32,9 @@ const IgnoreOriginsKey = "ignore_origins"
 
 const maintenanceKey = "maintenance"
 
+// CodeMaintenanceKept is the code of a sync's warning that a site stays paused.
+const CodeMaintenanceKept = "maintenance_kept"
+
 // Keep returns a file's object with the kept part of current, which is nil if the zone lacks the object.
 func Keep(k *kinds.Kind, inFile, current []byte) ([]byte, error) {
 	if current == nil || bytes.Equal(inFile, current) {
@@ -190,12 +193,15 @@ func (s *Zone) Paused() []string {
 	})
 }
 
-// withoutPauses returns a copy of s for an export. A file that had the key would pause the site again
-// after an operator has resumed it.
+// withoutPauses returns a copy of s for an export, with only the pauses of SetsMaintenance. A file that had
+// an operator's pause would pause the site again after they have resumed it.
 func (s *Zone) withoutPauses() (_ *Zone, err error) {
 	rest := *s
 	rest.Objects, rest.SetsMaintenance = maps.Clone(s.Objects), nil
 	for _, host := range s.Paused() {
+		if s.SetsMaintenance[host] {
+			continue
+		}
 		b := s.balancer(host)
 		b.Maintenance = false
 		rest.Objects[ObjectKey{kinds.LoadBalancer.Kind, host}], err = encodeBody(b)

@@ -84,6 +84,7 @@ func TestIgnoreOriginsNeedsASiteWithItsOwnOrigins(t *testing.T) {
 
 func TestExportKeepsIgnoredOriginsAndOmitsAPause(t *testing.T) {
 	z := readOne(t, "sites: {shop: {origins: 'http://192.0.2.2', maintenance: true}}")
+	z.SetsMaintenance = nil // as for a zone that an operator has paused
 	z.IgnoreLike([]byte("zone: example.com\nignore_origins: [gone, shop]"))
 	document, err := z.Export(nil)
 	if text := string(document); err != nil || !strings.Contains(text, `"ignore_origins":["shop.example.com"]`) || strings.Contains(text, "maintenance") {

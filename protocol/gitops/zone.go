@@ -34,7 +34,7 @@ type Zone struct {
 	IgnoreCertificates map[string]bool
 	// IgnoreOrigins holds the sites that a pipeline moves. Only a file has it.
 	IgnoreOrigins map[string]bool
-	// SetsMaintenance holds the sites that have the maintenance key. Only a file has it.
+	// SetsMaintenance holds the sites that have the maintenance key in a file.
 	SetsMaintenance map[string]bool
 
 	written      map[ObjectKey][]byte // see Written

@@ -210,6 +210,19 @@ func TestSyncKeepsAPause(t *testing.T) {
 	})
 }
 
+func TestExportKeepsAPauseFromGit(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		r := startRepository(t)
+		r.writeWWW("2", "maintenance: true", "")
+		r.intends("sync --now -f " + r.dir)
+
+		exported := t.TempDir()
+		r.matches("export -o "+exported, "!does not say")
+		r.matches("sync --now -f "+exported, "No edits")
+		r.strangerGets(wwwURL, http.StatusServiceUnavailable)
+	})
+}
+
 func TestSyncEndsOnlyItsOwnPause(t *testing.T) {
 	const resumeWWW = "site set www.example.com --maintenance=false --now"
 	// A step is a command, or the options that a merge gives the site.

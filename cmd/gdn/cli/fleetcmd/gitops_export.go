@@ -72,7 +72,13 @@ func (a *Commands) exportZones(ctx context.Context, c *client.Client, zones []st
 			zones = append(zones, z.Name)
 		}
 	}
-	return a.writeZones(zones, dir, func(name string) (*gitops.Zone, error) { return a.ReadZoneAt(ctx, c, name, version) })
+	return a.writeZones(zones, dir, func(name string) (*gitops.Zone, error) {
+		z, err := a.ReadZoneAt(ctx, c, name, version)
+		if err != nil {
+			return nil, err
+		}
+		return z, markPausesOfSyncs(ctx, c, z)
+	})
 }
 
 // writeZones reads every zone before it writes the first file.
@@ -233,11 +239,4 @@ func writeChanged(path string, data []byte) (changed bool, err error) {
 		return false, err
 	}
 	return true, os.Rename(f.Name(), path)
-}
-
-// noteExportedPauses points out what a zone's file lacks.
-func (a *Commands) noteExportedPauses(z *gitops.Zone) {
-	if paused := z.Paused(); len(paused) > 0 && !a.JSON {
-		a.Notef("note: the file does not say that %s is paused; if a sync has paused it, add maintenance: true to keep it so\n", cmdutil.Join(paused))
-	}
 }
