@@ -57,10 +57,10 @@ func TestIntegrationSiteIsNotPublishedWithoutItsRules(t *testing.T) {
 		}
 	}
 
-	// The plan of a new zone has no dry run.
-	m.run(1, apply, "Cannot publish ruleset example.com/custom")
-	strangerGets(http.StatusNotFound)
+	// The plan fails although the zone does not exist yet.
 	m.run(1, plan, "Cannot publish ruleset example.com/custom", "GUARDYN_ACCEPT=")
+	accept := regexp.MustCompile(`GUARDYN_ACCEPT=\S+`).FindString(m.run(1, apply))
+	strangerGets(http.StatusNotFound)
 
 	// The plan only warns, because it might create the list.
 	m.write("main.tf", blocking("in_list(ip.src, 'absent')"))
@@ -68,7 +68,7 @@ func TestIntegrationSiteIsNotPublishedWithoutItsRules(t *testing.T) {
 	strangerGets(http.StatusNotFound)
 
 	m.write("main.tf", mistaken)
-	accept := regexp.MustCompile(`GUARDYN_ACCEPT=\S+`).FindString(m.run(1, apply))
+	m.run(1, plan, "Cannot publish ruleset example.com/custom", accept)
 	m.with(accept).run(0, apply)
 	strangerGets(http.StatusForbidden)
 }

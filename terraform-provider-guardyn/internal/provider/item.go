@@ -34,8 +34,8 @@ type item interface {
 	expect(live *session.Live, at address, value fields) (normal fields, served bool, err error)
 	// names returns what the item occupies in its zone. An item that replaces it has one of the same.
 	names(at address, value fields) []string
-	// access returns the fields Protects and Exposes of the session.Edit that publishes a value.
-	access(value fields, isNew bool) (protects, exposes bool)
+	// markAccess records in e how turning one value into another can affect strangers. Either may be nil.
+	markAccess(e *session.Edit, before, next fields)
 	// operations turns one value into another. If before is nil, the item must not exist. If next is
 	// nil, it is deleted.
 	operations(d *session.Draft, at address, before, next fields) ([]client.Operation, error)
@@ -121,8 +121,8 @@ func (r *itemResource) edit(ctx context.Context, prior, config tftypes.Value) (a
 		wanted = r.item.names(at, next)
 	}
 	e = session.Edit{Title: strings.ReplaceAll(r.name, "_", " ") + " " + at.String(), Frees: without(held, wanted), Claims: without(wanted, held)}
+	r.item.markAccess(&e, before, next)
 	if next != nil {
-		e.Protects, e.Exposes = r.item.access(next, before == nil)
 		err = sealKeys(ctx, r.session.API, r.typ.attributes, before, next)
 		if err == nil {
 			err = r.item.check(at, next)

@@ -142,16 +142,19 @@ func (o object) names(at address, _ fields) []string {
 	return []string{o.kind.Title(o.key(at).Name)}
 }
 
-func (o object) access(_ fields, isNew bool) (protects, exposes bool) {
+func (o object) markAccess(e *session.Edit, before, next fields) {
+	isLive, isWritten := before != nil, next != nil
 	switch o.kind {
-	case kinds.Ruleset.Kind, kinds.List.Kind:
-		return true, false
+	case kinds.Ruleset.Kind:
+		e.Protects, e.Lifts = isWritten, isLive
+	case kinds.List.Kind:
+		e.Protects = isWritten
 	case kinds.LoadBalancer.Kind: // it has the sign-in of a proxied record
-		return true, true
+		e.Protects, e.Exposes = isWritten, isWritten
+		e.SignsIn = changesSignIn(before, next)
 	case kinds.Pool.Kind: // nothing leads to a new one yet
-		return false, !isNew
+		e.Exposes = isLive && isWritten
 	}
-	return false, false
 }
 
 func (o object) operations(_ *session.Draft, at address, before, next fields) (_ []client.Operation, err error) {

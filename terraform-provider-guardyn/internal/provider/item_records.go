@@ -42,9 +42,7 @@ func (recordSet) parseKey(apex zone.Name, key []string) ([]string, error) {
 	return []string{name.String(), t.String()}, errors.Join(nameErr, typeErr)
 }
 
-func (recordSet) access(value fields, _ bool) (protects, exposes bool) {
-	return false, value["proxied"] == true
-}
+func (recordSet) markAccess(e *session.Edit, _, next fields) { e.Exposes = next["proxied"] == true }
 
 // parse returns the records in normal form.
 func (recordSet) parse(at address, value fields) (records []zone.Record, err error) {

@@ -132,7 +132,15 @@ func (siteItem) names(at address, value fields) []string {
 }
 
 // A site's sign-in protects only the site, and is published with it.
-func (siteItem) access(fields, bool) (protects, exposes bool) { return false, true }
+func (siteItem) markAccess(e *session.Edit, before, next fields) {
+	e.Exposes, e.SignsIn = next != nil, changesSignIn(before, next)
+}
+
+// changesSignIn reports whether a live site or load balancer may get another sign-in, also on a path.
+func changesSignIn(before, next fields) bool {
+	differs := func(name string) bool { return next[name] != nil && !reflect.DeepEqual(before[name], next[name]) }
+	return before != nil && (differs("auth") || differs("paths"))
+}
 
 func (s siteItem) operations(d *session.Draft, at address, before, value fields) ([]client.Operation, error) {
 	live, err := d.Live()

@@ -23,6 +23,9 @@ type Edit struct {
 	// Protects means that the edit may keep strangers from other resources of the zone, and Exposes that it
 	// may lead requests to a backend. Once one of the first kind has failed, none of the second is published.
 	Protects, Exposes bool
+	// SignsIn means that the edit changes a live site's sign-in, and Lifts that it changes or removes live
+	// rules. The sign-in may replace those rules, so they stay once it has failed.
+	SignsIn, Lifts bool
 	// Every Remove of a batch runs before every Write. Either may be nil.
 	Remove, Write Step
 }

@@ -58,8 +58,8 @@ func (z *Zone) preview(ctx context.Context, a attempt) outcome {
 	z.notePlanned(a.edits, ops)
 	onlyDeletes := !slices.ContainsFunc(ops, func(op client.Operation) bool { return op.Op != "delete" })
 	switch {
-	case IsNotFound(err):
-		return outcome{} // the plan creates the zone
+	case IsNotFound(err): // the plan creates the zone
+		return outcome{err: certainRefusal(a.edits, z.impactInNewZone(ctx, a.edits), z.session.Accept)}
 	case invalid && onlyDeletes:
 		return outcome{} // the plan probably removes what refers to it first
 	case isConflict(err):

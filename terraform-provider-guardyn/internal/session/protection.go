@@ -2,24 +2,28 @@ package session
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/protocol/evidence"
+	"github.com/guardyn-edge/guardyn/protocol/gitops"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
 
-// This file keeps a backend from being published without the protections of the same apply.
+// This file keeps a failed apply from leaving a backend unprotected.
 //
-// Suppose that an apply adds a site and a ruleset that blocks it. They share a batch, which is refused for
-// another rule. The batch is then split, with the ruleset in front. Its refusal is noted, so the site fails
-// too. If a dry run already shows the mistake, the plan fails, and Terraform starts neither.
+// Suppose that an apply adds a site, and a ruleset that blocks strangers from it. One of the rules has a
+// mistake, so the control plane refuses their batch. The provider then sends the ruleset alone, which fails
+// again, and so does not send the site. If the plan's dry run shows the mistake, the apply never starts.
 
 // protections holds the titles of a zone's protecting edits that this command could not publish.
 type protections struct {
 	mu      sync.Mutex
 	missing []string
+	signIn  string // that of a site whose new sign-in has failed
 }
 
 func (p *protections) noteMissing(edits ...Edit) {
@@ -28,6 +32,9 @@ func (p *protections) noteMissing(edits ...Edit) {
 	for _, e := range edits {
 		if e.Protects && !slices.Contains(p.missing, e.Title) {
 			p.missing = append(p.missing, e.Title)
+		}
+		if e.SignsIn {
+			p.signIn = e.Title
 		}
 	}
 }
@@ -54,6 +61,9 @@ func (p *protections) noteLive(edits []Edit) {
 func (p *protections) checkExposure(edits []Edit) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.signIn != "" && slices.ContainsFunc(edits, func(e Edit) bool { return e.Lifts }) {
+		return fmt.Errorf("the sign-in of %s may replace these rules, and could not be published; fix that error and apply again", p.signIn)
+	}
 	if len(p.missing) == 0 || !slices.ContainsFunc(edits, func(e Edit) bool { return e.Exposes }) {
 		return nil
 	}
@@ -61,16 +71,18 @@ func (p *protections) checkExposure(edits []Edit) error {
 }
 
 // sortProtectionsFirst orders a batch so that, if it is split, each protection is sent before what it may
-// protect: rules and lists, then load balancers, then the rest.
+// protect or replace: sign-ins, then rules and lists, then load balancers, then the rest.
 func sortProtectionsFirst(batch []group) {
 	rank := func(g group) int {
 		switch {
-		case slices.ContainsFunc(g, func(c *call) bool { return c.edit.Protects && !c.edit.Exposes }):
+		case slices.ContainsFunc(g, func(c *call) bool { return c.edit.SignsIn }):
 			return 0
-		case slices.ContainsFunc(g, func(c *call) bool { return c.edit.Protects }):
+		case slices.ContainsFunc(g, func(c *call) bool { return c.edit.Protects && !c.edit.Exposes }):
 			return 1
+		case slices.ContainsFunc(g, func(c *call) bool { return c.edit.Protects }):
+			return 2
 		}
-		return 2
+		return 3
 	}
 	slices.SortStableFunc(batch, func(a, b group) int { return cmp.Compare(rank(a), rank(b)) })
 }
@@ -78,10 +90,40 @@ func sortProtectionsFirst(batch []group) {
 // resolvableCodes holds the codes of the effects that another resource of the same plan can remove.
 var resolvableCodes = []string{evidence.CodeAuthUntested, evidence.CodeCopyUnprotected}
 
+func mayProtect(e Edit) bool { return e.Protects || e.SignsIn }
+
+// impactInNewZone returns the impact of protecting edits in a zone that the plan creates, or nil. A change set
+// needs a zone, but the dry run of a sync does not.
+func (z *Zone) impactInNewZone(ctx context.Context, edits []Edit) *client.Impact {
+	if !slices.ContainsFunc(edits, mayProtect) {
+		return nil
+	}
+	file := gitops.Zone{Name: z.Name, Objects: map[gitops.ObjectKey][]byte{}}
+	for _, op := range z.planned {
+		// Rules can refer to lists and pools. A site's other objects need its records.
+		for _, k := range []*kinds.Kind{kinds.Ruleset.Kind, kinds.List.Kind, kinds.Pool.Kind} {
+			if op.Kind == k.ID {
+				file.Objects[gitops.ObjectKey{Kind: k, Name: op.Name}] = op.Value
+			}
+		}
+	}
+	document, err := file.Document(nil)
+	if err != nil {
+		return nil
+	}
+
+	request := client.SyncRequest{Files: []client.SyncFile{{Name: z.Name.String(), JSON: document}}, Publish: true}
+	diff, err := z.session.API.SyncDiff(ctx, request)
+	if err != nil || diff.Plan == nil { // the apply reports what is wrong
+		return nil
+	}
+	return diff.Plan.Impact
+}
+
 // certainRefusal returns an error if the impact of a protecting edit shows that its apply will be refused,
 // whatever the traffic and the rest of the plan.
 func certainRefusal(edits []Edit, impact *client.Impact, accept []string) error {
-	if impact == nil || !slices.ContainsFunc(edits, func(e Edit) bool { return e.Protects }) {
+	if impact == nil || !slices.ContainsFunc(edits, mayProtect) {
 		return nil
 	}
 	isCertain := func(e client.ImpactEffect) bool {

@@ -15,6 +15,8 @@ func TestBackendsAreNotPublishedWithoutAProtection(t *testing.T) {
 	}
 	site, record := edit("site", "v", false, true), creation("record", "v")
 	badRules := edit("rules", invalid, true, false)
+	badSignIn, unblock := edit("wiki", invalid, false, true), removal("taken")
+	badSignIn.SignsIn, unblock.Lifts = true, true
 	const soon, late = time.Millisecond, 3 * time.Second
 	for name, c := range map[string]struct {
 		starts []start
@@ -27,7 +29,8 @@ func TestBackendsAreNotPublishedWithoutAProtection(t *testing.T) {
 		"rules handed over": {
 			[]start{{0, edit("taken", "v", true, false)}, {late, removal("taken")}, {2 * late, site}}, nil,
 		},
-		"a refused record": {[]start{{0, creation("bad", invalid)}, {soon, edit("rules", "v", true, false)}, {soon, site}}, []string{"new bad"}},
+		"a refused sign-in": {[]start{{0, unblock}, {soon, badSignIn}}, []string{"new wiki", "old taken"}},
+		"a refused record":  {[]start{{0, creation("bad", invalid)}, {soon, edit("rules", "v", true, false)}, {soon, site}}, []string{"new bad"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
