@@ -20,9 +20,6 @@ func elapse(d time.Duration) {
 	synctest.Wait()
 }
 
-// letPass is like elapse, for the tests that also run in real time.
-func letPass(d time.Duration) { time.Sleep(d) }
-
 // inStages makes edge-1 the first of two stages.
 func inStages() *client.RolloutOptions {
 	o := window(90*time.Second, barrier.DefaultSoak)

@@ -270,6 +270,7 @@ func TestTheHintKeepsAMailSenderAuthorised(t *testing.T) {
 	})
 }
 
+// An undo or a rollback restores a mistake that was accepted earlier, and must not ask about it again.
 func TestAWayBackNeedsNoConsentToAnOldMistake(t *testing.T) {
 	for _, wayBack := range []string{"undo v3", "rollback 2 --safe", "rollback 2 --emergency"} {
 		t.Run(wayBack, func(t *testing.T) {

@@ -1,12 +1,12 @@
 package fleettest_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/host/edgehost"
@@ -65,8 +65,9 @@ func verdictRows(rows ...verdictRow) bool {
 // verdictFleet is a fleet with one node, which may serve the files below root.
 type verdictFleet struct {
 	fleet
-	root    string
-	isFirst bool
+	operator *client.Client // a row may replace the fleet's token
+	root     string
+	isFirst  bool
 }
 
 func startVerdictFleet(t *testing.T, row verdictRow) *verdictFleet {
@@ -74,10 +75,11 @@ func startVerdictFleet(t *testing.T, row verdictRow) *verdictFleet {
 	allowFiles := rig.WithNodes(func(c *edgehost.EdgeConfig) { c.AllowedFiles = []string{v.root} })
 	if row.isFirst {
 		v.fleet = startFleet(t, 1, allowFiles)
-		letPass(time.Second) // for the node's first report
+		testwait.Eventually(t, "the node's first report", v.hasNodeReport)
 	} else {
 		v.fleet = startWiki(t, allowFiles)
 	}
+	v.operator = v.API
 	return v
 }
 
@@ -181,7 +183,7 @@ func (v *verdictFleet) wantState(e verdictEdit, isDone bool) {
 	want := e.after
 	if !isDone {
 		want = e.before
-		letPass(2 * time.Second) // in case something was published after all
+		testwait.Eventually(v.t, "the end of any publication", v.isSettled)
 	}
 	if e.url != "" {
 		testwait.Eventually(v.t, e.url, func() error { return v.statusIs(e.url, want) })
@@ -189,6 +191,31 @@ func (v *verdictFleet) wantState(e verdictEdit, isDone bool) {
 	if e.check != nil {
 		e.check(isDone)
 	}
+}
+
+func (v *verdictFleet) hasNodeReport() error {
+	nodes, err := v.API.Nodes(v.t.Context(), client.PageOptions{})
+	if err == nil && (len(nodes.Items) == 0 || nodes.Items[0].LastSeen.IsZero()) {
+		return errors.New("the node has not reported")
+	}
+	return err
+}
+
+// isSettled returns an error until no change is open, and the node serves the live version.
+func (v *verdictFleet) isSettled() error {
+	open, err := v.operator.Changes(v.t.Context(), client.ChangeOptions{Open: true})
+	if err != nil {
+		return err
+	}
+	status, err := v.operator.Config(v.t.Context())
+	if err != nil {
+		return err
+	}
+	isBehind := status.Live != nil && status.Delivery.Serving < status.Delivery.Nodes
+	if len(open.Items) > 0 || isBehind {
+		return fmt.Errorf("%d changes are open, and the delivery is %+v", len(open.Items), status.Delivery)
+	}
+	return nil
 }
 
 func (v *verdictFleet) statusIs(url string, want int) error {
