@@ -66,7 +66,8 @@ func (h *ZoneHistory) lossesOf(ctx context.Context, p model.Principal, r *Restor
 	return losses, nil
 }
 
-// droppedWork describes each editor's loss if after replaces the saved zone before, which may be nil.
+// droppedWork returns one sentence for each editor who loses saved edits when a zone is reset to after.
+// before is the saved zone, or nil if its deletion is saved.
 func droppedWork(editors map[string][]string, before *gitops.Zone, after *zone.Zone) (warnings []string, _ error) {
 	if len(editors) == 0 {
 		return nil, nil

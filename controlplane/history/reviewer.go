@@ -95,16 +95,16 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 	if err != nil {
 		return PlanReport{}, err
 	}
+	var ofColleagues []evidence.ImpactEffect
+	if req.forApply && req.expected == "" {
+		ofColleagues = pre.ColleagueEffects(p, drafts)
+	}
 	if model.IsTenant(p) {
 		build.ConcealPlan(pre.Plan)
 		pre.HideRepeats(p)
-		report := PlanReport{Plan: pre.Plan, Live: build.ConcealLive(pre.Live), sides: new(pre.Sides())}
-		if req.forApply && req.expected == "" {
-			report.ofColleagues = pre.ColleagueEffects(p, drafts)
-		}
-		return report, nil
+		return PlanReport{Plan: pre.Plan, Live: build.ConcealLive(pre.Live), sides: new(pre.Sides()), ofColleagues: ofColleagues}, nil
 	}
-	return PlanReport{Plan: pre.Plan, Live: pre.Live, Ahead: pre.Platform.Ahead, sides: new(pre.Sides())}, nil
+	return PlanReport{Plan: pre.Plan, Live: pre.Live, Ahead: pre.Platform.Ahead, sides: new(pre.Sides()), ofColleagues: ofColleagues}, nil
 }
 
 // Diff returns the verbose plan from one version to another. If ref is empty, it covers all zones

@@ -4,7 +4,7 @@ import "slices"
 
 // Values of ImpactEffect.Code for what a request does to the work of others.
 const (
-	CodeColleagueEdits = "colleague_edits" // a pipeline's apply publishes edits that it did not save
+	CodeColleagueEdits = "colleague_edits" // an apply publishes edits that its author did not save
 	CodeDraftLost      = "draft_lost"      // a colleague's saved edit is dropped
 	CodeChangeFails    = "change_fails"    // a waiting change loses its edits
 	CodeUnprotected    = "unprotected"     // the remaining saved edits lose a protection

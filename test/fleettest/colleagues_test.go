@@ -93,6 +93,19 @@ func TestThoseWhoPublishForOthersAreOnlyTold(t *testing.T) {
 	})
 }
 
+func TestOperatorIsAskedAboutColleaguesEditsBesideTheirOwn(t *testing.T) {
+	withSharedWiki(t, func(w sharedWiki) {
+		w.ann.succeeds("record set example.com idea TXT 1")
+		w.succeeds("record set example.com own TXT 1")
+		w.declines("apply", "ann@example.com")
+		w.isRefused("apply", "ann@example.com", "--expect")
+
+		// The answer must not make a direct apply wait for the nodes.
+		w.Nodes[0].Crash()
+		wantText(w.t, w.agrees(1, "apply --direct"), "applied v")
+	})
+}
+
 func TestDraftsOfEarlierReleasesHaveOnlyAUser(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		owner := startWiki(t)

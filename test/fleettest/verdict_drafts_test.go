@@ -39,6 +39,15 @@ func applyBy(author draftAuthor, actions ...string) func(*verdictFleet) verdictE
 	}
 }
 
+// afterOwnEdit adds an edit that the publisher of a row has saved.
+func afterOwnEdit(setUp func(*verdictFleet) verdictEdit) func(*verdictFleet) verdictEdit {
+	return func(v *verdictFleet) verdictEdit {
+		e := setUp(v)
+		v.succeeds(addIdea)
+		return e
+	}
+}
+
 func discardOf(author draftAuthor) func(*verdictFleet) verdictEdit {
 	return func(v *verdictFleet) verdictEdit {
 		author(v).succeeds("record add example.com idea TXT 1")
@@ -84,7 +93,8 @@ func liveDeletionOf(author draftAuthor, commands ...string) func(*verdictFleet) 
 	}
 }
 
-// restoreOver loads version 1, which lacks the record "later", after the author has run some commands.
+// restoreOver has the author save some edits, and then restores version 1. The record "later" is published
+// first, so that the restore always has something to change.
 func restoreOver(author draftAuthor, commands ...string) func(*verdictFleet) verdictEdit {
 	return func(v *verdictFleet) verdictEdit {
 		v.succeeds("record add example.com later TXT 1 --now")
@@ -147,6 +157,8 @@ var _ = verdictRows(
 	verdictRow{name: "pipeline applies its own site", setUp: applyBy(nil, "edit", "publish")},
 	verdictRow{name: "publishing token applies a colleague's site", setUp: applyBy(anotherUser, "publish")},
 	verdictRow{name: "operator applies a colleague's site", setUp: applyBy(anotherUser)},
+	verdictRow{name: "operator applies an edit beside a colleague's site", effect: "colleague_edits", setUp: afterOwnEdit(applyBy(anotherUser))},
+	verdictRow{name: "operator applies an edit beside a site of their other token", setUp: afterOwnEdit(applyBy(theCaller))},
 
 	verdictRow{name: "discard of a colleague's draft", effect: "draft_lost", setUp: discardOf(anotherUser)},
 	verdictRow{name: "discard of another token's draft", effect: "draft_lost", setUp: discardOf(anotherToken)},

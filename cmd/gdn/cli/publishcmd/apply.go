@@ -59,7 +59,7 @@ cannot judge the change, unless you pass --safe=false. For a workspace's admin w
 publish, every apply is safe and selects only the zones of that workspace.
 
 With --zone or --workspace, all other zones stay as they are published. The command names the
-colleagues whose edits it publishes. A scoped token that may edit needs consent to those, or --expect.
+colleagues whose edits it publishes. Publishing those with your own needs consent, or --expect.
 
 A problem in a selected zone fails the apply. With --hold-broken, valid zones are published and each
 invalid zone keeps its published content, or is omitted if it has none. The plan lists every held

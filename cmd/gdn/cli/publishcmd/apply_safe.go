@@ -54,11 +54,12 @@ func (a *Publisher) consent(ctx context.Context, c *client.Client, plan *client.
 	}
 	// No flag for blanket consent covers the edits of colleagues.
 	ofColleagues := slices.DeleteFunc(needed, func(e client.ImpactEffect) bool { return !isColleaguesEdit(e) })
-	if f.accept, err = a.consentTo(ctx, "apply", ofColleagues, f.accept); err != nil {
+	if _, err := a.consentTo(ctx, "apply", ofColleagues, nil); err != nil {
 		return err
 	}
-	if len(f.accept) > 0 {
-		f.takeSafePath()
+	// The user has reviewed this plan. Sending their answer as --accept would choose the safe path for them.
+	if len(ofColleagues) > 0 {
+		f.ExpectedContentHash = plan.PlanHash
 	}
 	a.noteOverrides(plan, f)
 	return nil

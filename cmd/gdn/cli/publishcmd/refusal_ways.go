@@ -53,7 +53,7 @@ func separateWays(err error, message string) (causes string, ways []client.Way) 
 	return message, ways
 }
 
-// wordWay returns a way on one line, with commands for this invocation's control plane.
+// wordWay formats one fix as a line of a hint. Its commands get the flags that select this control plane.
 func (a *Publisher) wordWay(w client.Way) string {
 	if !hasCommands(w) {
 		return w.Text
