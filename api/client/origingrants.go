@@ -12,24 +12,25 @@ type OriginGrant struct {
 	Range       string    `json:"range" doc:"The range in CIDR notation, or the absolute path of a directory."`
 	Workspace   string    `json:"workspace,omitempty" doc:"The workspace's name. It is omitted if the workspace was deleted."`
 	WorkspaceID string    `json:"workspace_id" doc:"The workspace's ID."`
-	GrantedAt   time.Time `json:"granted_at" doc:"When the range was granted."`
+	GrantedAt   time.Time `json:"granted_at" doc:"When the range was granted. It is zero for the range private."`
 	Allowed     bool      `json:"allowed" doc:"Whether the control plane's GUARDYN_ALLOWED_ORIGINS includes any of the range. A grant does not widen it. True for a directory, which only nodes allow."`
 	Zone        string    `json:"zone,omitempty" doc:"Set in an inherited grant: the only zone that it is for, which served the directory before that needed a grant."`
 }
 
 // OriginGrants lists all grants by range.
 type OriginGrants struct {
-	Grants    []OriginGrant  `json:"grants" doc:"The grants, by range."`
-	Inherited []OriginGrant  `json:"inherited,omitempty" doc:"The inherited grants of directories, which are for one zone and reserve nothing."`
-	OldNodes  []string       `json:"old_nodes,omitempty" doc:"The active nodes that are too old to enforce grants."`
-	CutOff    []Problem      `json:"cut_off,omitempty" doc:"After a request to grant or revoke: the published origins and directories that lose access."`
-	Effects   []ImpactEffect `json:"effects,omitempty" doc:"After a request to grant: cut_off as one effect, which needs consent."`
-	Closed    []string       `json:"closed,omitempty" doc:"The directories that no workspace can serve, because their last grant was revoked."`
+	Grants     []OriginGrant  `json:"grants" doc:"The grants, by range."`
+	Inherited  []OriginGrant  `json:"inherited,omitempty" doc:"The inherited grants of directories, which are for one zone and reserve nothing."`
+	Unreserved []OriginGrant  `json:"unreserved,omitempty" doc:"With several workspaces, the grants of the range private, which stands for every private address that no granted range contains."`
+	OldNodes   []string       `json:"old_nodes,omitempty" doc:"The active nodes that are too old to enforce grants."`
+	CutOff     []Problem      `json:"cut_off,omitempty" doc:"After a request to grant or revoke: the published origins and directories that lose access."`
+	Effects    []ImpactEffect `json:"effects,omitempty" doc:"After a request to grant: cut_off as one effect, which needs consent."`
+	Closed     []string       `json:"closed,omitempty" doc:"The directories that no workspace can serve, because their last grant was revoked."`
 }
 
 // NewOriginGrant is a request to grant a range.
 type NewOriginGrant struct {
-	Range            string   `json:"range" doc:"A private or loopback range in CIDR notation, one address, or the absolute path of a directory on the nodes."`
+	Range            string   `json:"range" doc:"A private or loopback range in CIDR notation, one address, the absolute path of a directory on the nodes, or private for all unreserved ranges."`
 	Workspaces       []string `json:"workspaces" doc:"The names or IDs of the workspaces to add."`
 	AcceptDisruption bool     `json:"accept_disruption,omitzero" doc:"Grant it even if published sites of other workspaces lose it."`
 	Accept           []string `json:"accept,omitempty" doc:"The accept value of that effect, as consent to only those losses."`

@@ -5,6 +5,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/protocol/origingrant"
 )
 
 func (h *Handler) originGrantRoutes() []*route {
@@ -26,6 +27,10 @@ func (h *Handler) originGrantRoutes() []*route {
 			default:
 				out.Grants = append(out.Grants, grant)
 			}
+		}
+		for _, g := range st.Unreserved {
+			grant := client.OriginGrant{Range: origingrant.Unreserved, Workspace: g.WorkspaceName, WorkspaceID: g.Workspace, Allowed: true}
+			out.Unreserved = append(out.Unreserved, grant)
 		}
 		for _, p := range st.CutOff {
 			out.CutOff = append(out.CutOff, problemOf(p))

@@ -20,6 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/protocol/archive"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/fair"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -88,6 +89,7 @@ type Preview struct {
 	takeovers []zone.ID
 	// OperatorOnly says why zones of the plan must not be published unattended.
 	OperatorOnly map[zone.ID]model.Problem
+	sharing      map[zone.ID]evidence.ImpactEffect // see markSharedOrigins
 	// Request is set if the plan consists of the edits of a review request.
 	Request  *model.PlanReview
 	partial  bool                  // a changed zone may have saved edits that the plan leaves out
@@ -97,6 +99,7 @@ type Preview struct {
 // Sides returns what nodes serve and what would replace it.
 func (pre *Preview) Sides() rollout.Sides {
 	sides := rollout.Sides{Live: pre.Baseline(), Next: pre.Snap, Saved: pre.savedZone, Urgent: pre.urgent, TooLarge: pre.tooLarge}
+	sides.SharedOrigins = pre.sharing
 	if pre.Plan != nil { // an outline has none
 		sides.Warnings = pre.Plan.Warnings
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -20,16 +21,16 @@ const (
 	codeGrantsUnenforced = "grants_unenforced"
 )
 
-// Ungranted warns of the addresses and directories in z, which may be nil, that are granted only to
-// other workspaces.
+// Ungranted warns of the addresses and directories in z, which may be nil, that are not granted to
+// its workspace.
 func (r *Saved) Ungranted(z *zone.Zone, workspace string) (warnings []snapshot.Problem) {
 	warnings = r.deniedDirectories(z, workspace)
-	if len(r.Grants.Ranges) == 0 {
+	if r.Grants.Ranges.IsEmpty() {
 		return warnings
 	}
 	for _, o := range origingrant.PrivateOrigins(z) {
 		if r.Grants.Ranges.Denies(o.Addr, workspace) {
-			cause := fmt.Sprintf("nodes refuse origin %s, because it is reserved for other workspaces", o.Endpoint)
+			cause := fmt.Sprintf("nodes refuse origin %s, because it is not granted to the workspace", o.Endpoint)
 			warnings = append(warnings, snapshot.Problem{
 				Zone: z.Name, ID: z.ID, Object: o.Object, Code: codeOriginNotGranted, Cause: cause,
 				Message: fmt.Sprintf("%s; use another address, or have an operator run gdn origin-grant add %s WORKSPACE", cause, o.Addr),
@@ -37,6 +38,38 @@ func (r *Saved) Ungranted(z *zone.Zone, workspace string) (warnings []snapshot.P
 		}
 	}
 	return warnings
+}
+
+// checkRanges refuses an edit that adds a private origin, if the workspace needs a grant for each. One that
+// the zone already has gets a warning instead, as in checkDirectories.
+func (r *Saved) checkRanges(z *zone.Zone) (problems []snapshot.Problem) {
+	workspace := r.Find(z.ID).Workspace
+	if r.ForRollback || !r.Grants.Ranges.Confined[workspace] {
+		return nil
+	}
+	live := endpointsOf(model.ZoneIn(r.Old, z.ID))
+	for _, o := range origingrant.PrivateOrigins(z) {
+		if live[o.Endpoint] || !r.Grants.Ranges.Denies(o.Addr, workspace) {
+			continue
+		}
+		cause := fmt.Sprintf("origin %s has a private address that is not granted to the workspace", o.Endpoint)
+		grant := remedy.GrantPath.By(remedy.Line("origin-grant", "add", o.Addr.String(), workspace))
+		grant.Text = "use another, or ask an operator; " + grant.Text
+		problems = append(problems, snapshot.Problem{
+			Zone: z.Name, ID: z.ID, Object: o.Object, Code: codeOriginNotGranted,
+			Message: cause + "; " + grant.String(), Cause: cause, Advice: grant.Text, Command: grant.Commands[0],
+		})
+	}
+	return problems
+}
+
+// endpointsOf returns those of the private origins of z, which may be nil.
+func endpointsOf(z *zone.Zone) map[string]bool {
+	endpoints := map[string]bool{}
+	for _, o := range origingrant.PrivateOrigins(z) {
+		endpoints[o.Endpoint] = true
+	}
+	return endpoints
 }
 
 // grantWarnings warns of the selected zones that grants cut off, and of nodes that ignore grants.
@@ -47,7 +80,7 @@ func (r *Saved) grantWarnings(c *snapshot.Composition) (warnings []snapshot.Prob
 	for z := range c.Selected() {
 		warnings = append(warnings, r.Ungranted(z.Saved, z.Workspace)...)
 	}
-	if old := r.Nodes.Lacking(feature.OriginGrants); old != nil && !r.ForTenant && len(r.Grants.Ranges) > 0 {
+	if old := r.Nodes.Lacking(feature.OriginGrants); old != nil && !r.ForTenant && len(r.Grants.Ranges.Reserved) > 0 {
 		warnings = append(warnings, snapshot.Problem{
 			Code: codeGrantsUnenforced, Message: "Origin grants are not enforced by " + fleet.NameNodes(old) + "; upgrade gdn there.",
 		})
@@ -55,10 +88,11 @@ func (r *Saved) grantWarnings(c *snapshot.Composition) (warnings []snapshot.Prob
 	return warnings
 }
 
-// markSharedOrigins leaves the zones with sharedOrigins to an operator. Tenants read the marks too, so
-// they name no workspace.
+// markSharedOrigins leaves the zones with sharedOrigins to an operator, who needs consent. Tenants read
+// the marks too, so they name no workspace.
 func (pre *Preview) markSharedOrigins() {
 	shared := pre.sharedOrigins()
+	pre.sharing = map[zone.ID]evidence.ImpactEffect{}
 	for i := range pre.Plan.Zones {
 		z := &pre.Plan.Zones[i]
 		origins := shared[z.ID]
@@ -70,10 +104,20 @@ func (pre *Preview) markSharedOrigins() {
 			text += fmt.Sprintf(" and %d more", len(origins)-1)
 		}
 		z.Lines = append(z.Lines, snapshot.Line{Kind: "origin", Text: text})
+		pre.sharing[z.ID] = sharingEffect(z.Name, text, origins)
 		pre.OperatorOnly[z.ID] = model.WithWays(model.Problem{
 			Zone: z.Name.String(), Object: origins[0].Object, Code: codeOriginShared, Message: text + ", so only an operator can publish the zone",
 		}, remedy.Way{Text: "use another address, or ask an operator"}, remedy.ApplyShared.ByApplying(z.Name.String()))
 	}
+}
+
+func sharingEffect(name zone.Name, text string, origins []origingrant.Origin) evidence.ImpactEffect {
+	var endpoints []string
+	for _, o := range origins {
+		endpoints = append(endpoints, o.Endpoint)
+	}
+	const after = "also served by this zone, without that workspace's passwords and rules"
+	return evidence.EditEffect(codeOriginShared, name.String(), name.String(), text, after, endpoints...)
 }
 
 // sharedOrigins returns, for the zones of the plan, the private origins that their workspace begins
@@ -85,13 +129,10 @@ func (pre *Preview) sharedOrigins() map[zone.ID][]origingrant.Origin {
 		if len(origins) == 0 {
 			continue
 		}
-		live := map[string]bool{}
-		for _, o := range origingrant.PrivateOrigins(model.ZoneIn(pre.Baseline(), z.ID)) {
-			live[o.Endpoint] = true
-		}
+		live := endpointsOf(model.ZoneIn(pre.Baseline(), z.ID))
 		workspace := pre.Find(z.ID).Workspace
 		if origins = slices.DeleteFunc(origins, func(o origingrant.Origin) bool {
-			return live[o.Endpoint] || slices.Contains(pre.Grants.Ranges.Holders(o.Addr), workspace)
+			return live[o.Endpoint] || slices.Contains(pre.Grants.Ranges.Reserved.Holders(o.Addr), workspace)
 		}); len(origins) > 0 {
 			added[z.ID] = origins
 		}

@@ -17,7 +17,11 @@ import (
 
 // checkGrants refuses an edit that needs a grant which its workspace lacks.
 func (r *Saved) checkGrants(z *zone.Zone) []snapshot.Problem {
-	return append(r.checkDirectories(z), r.checkPHPAddresses(z)...)
+	problems := r.checkPHPAddresses(z)
+	if problems == nil { // otherwise their advice is the stricter one
+		problems = r.checkRanges(z)
+	}
+	return append(r.checkDirectories(z), problems...)
 }
 
 // checkPHPAddresses refuses a new network address of PHP-FPM on a platform with several workspaces,
@@ -38,7 +42,7 @@ func (r *Saved) checkPHPAddresses(z *zone.Zone) (problems []snapshot.Problem) {
 	for _, address := range slices.Sorted(maps.Keys(wanted)) {
 		parsed, err := netip.ParseAddrPort(address)
 		isPrivate := err == nil && originguard.Check(parsed.Addr(), nil) != nil
-		holders := r.Grants.Ranges.Holders(parsed.Addr())
+		holders := r.Grants.Ranges.Reserved.Holders(parsed.Addr())
 		isOwn := isPrivate && slices.Equal(holders, []string{workspace})
 		if isOwn || live[address] != "" {
 			continue

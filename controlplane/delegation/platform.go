@@ -48,7 +48,7 @@ type Fleet struct {
 	// Exposed is set if a node listens for queries from other machines.
 	Exposed   bool
 	Addresses []netip.Addr
-	Grants    origingrant.Table
+	Grants    origingrant.RangeRule
 }
 
 // StateReader reads the DNS state of a zone. It returns ErrNotFound if there is none.
@@ -61,12 +61,12 @@ type platform struct {
 	state    *live.State
 	versions *live.Versions
 	problems *fleet.Problems
-	grants   func(context.Context) (origingrant.Table, error)
+	grants   func(context.Context) (origingrant.RangeRule, error)
 }
 
 // NewPlatform returns the Platform of a control plane.
 func NewPlatform(states StateReader, l live.Services, f fleet.Services) Platform {
-	return platform{states: states, state: l.State, versions: l.Versions, problems: f.Problems, grants: f.Grants.Table}
+	return platform{states: states, state: l.State, versions: l.Versions, problems: f.Problems, grants: f.Grants.Ranges}
 }
 
 func (p platform) open(ctx context.Context) (*live.View, *snapshot.Snapshot, error) {

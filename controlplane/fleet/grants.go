@@ -34,6 +34,12 @@ type GrantStore interface {
 	AddSubject(ctx context.Context, subject string, workspaces []string, a model.AuditEntry) error
 	RemoveSubject(ctx context.Context, subject, workspace string, a model.AuditEntry) error
 	HasSeveralWorkspaces(ctx context.Context) (bool, error)
+
+	// Confined returns origingrant.RangeRule.Confined. Unconfined lists the other workspaces by name, if there
+	// are several in all.
+	Confined(ctx context.Context) (map[string]bool, error)
+	Unconfined(ctx context.Context) ([]origingrant.Grant, error)
+	SetConfined(ctx context.Context, workspaces []string, isConfined bool, a model.AuditEntry) error
 }
 
 // Grants lets operators reserve private ranges and directories for workspaces.
@@ -47,8 +53,10 @@ type Grants struct {
 
 // GrantStatus lists the grants, and the active nodes that are too old to enforce them.
 type GrantStatus struct {
-	Grants   []origingrant.Grant
-	OldNodes []string
+	Grants []origingrant.Grant
+	// Unreserved holds the grants of origingrant.Unreserved, which have only a workspace.
+	Unreserved []origingrant.Grant
+	OldNodes   []string
 	// CutOff is set by Add and Remove. It lists what workspaces have published and lose.
 	CutOff []model.Problem
 	// Effects is set by Add. It has one effect for all of CutOff.
@@ -65,21 +73,21 @@ type GrantRequest struct {
 	DryRun           bool
 }
 
-// Table returns the current grants.
-func (s *Grants) Table(ctx context.Context) (origingrant.Table, error) {
-	all, err := s.store.Grants(ctx)
-	return origingrant.NewTable(all), err
+// Ranges returns the current grants of ranges.
+func (s *Grants) Ranges(ctx context.Context) (origingrant.RangeRule, error) {
+	all, err := s.Reservations(ctx)
+	return all.Ranges, err
 }
 
 // Reservations holds what decides whether a workspace may use a range or a directory.
 type Reservations struct {
-	Ranges      origingrant.Table
+	Ranges      origingrant.RangeRule
 	Directories origingrant.DirectoryRule
 }
 
 // IsEmpty reports whether there are no grants.
 func (r Reservations) IsEmpty() bool {
-	return len(r.Ranges)+len(r.Directories.Reserved)+len(r.Directories.Inherited) == 0
+	return r.Ranges.IsEmpty() && len(r.Directories.Reserved)+len(r.Directories.Inherited) == 0
 }
 
 // Reservations returns the current grants.
@@ -90,7 +98,14 @@ func (s *Grants) Reservations(ctx context.Context) (Reservations, error) {
 		return Reservations{}, err
 	}
 	all, err := s.store.Grants(ctx)
-	return reservationsOf(all, several), err
+	if err != nil {
+		return Reservations{}, err
+	}
+	r := Reservations{Directories: origingrant.DirectoryRule{NeedsGrant: several}}.with(all)
+	if several {
+		r.Ranges.Confined, err = s.store.Confined(ctx)
+	}
+	return r, err
 }
 
 // Directories returns the directories that are granted to the caller's workspace, and whether it can use
@@ -138,6 +153,10 @@ func (s *Grants) Status(ctx context.Context, p model.Principal) (st GrantStatus,
 		return st, err
 	}
 	st.OldNodes = nodes.Lacking(feature.OriginGrants)
+	st.Unreserved, err = s.store.Unconfined(ctx)
+	if err != nil {
+		return st, err
+	}
 	st.Grants, err = s.store.Grants(ctx)
 	return st, err
 }
@@ -169,28 +188,26 @@ func (s *Grants) Add(ctx context.Context, p model.Principal, r GrantRequest) (Gr
 	if err != nil {
 		return st, err
 	}
+	if r.Subject == origingrant.Unreserved {
+		return s.addUnreserved(ctx, p, r)
+	}
 	g, object, err := parseSubject(r.Subject)
 	switch {
 	case err != nil:
 		return st, err
-	case len(r.Workspaces) == 0 || len(r.Workspaces) > origingrant.MaxGrants:
-		return st, model.Malformed("", object, "workspace_missing", "name between 1 and %d workspaces", origingrant.MaxGrants)
 	case len(st.OldNodes) > 0 && g.Directory == "": // such a node serves no files
 		return st, model.Malformed("", object, "feature_unsupported",
 			"%s would not enforce the grant; upgrade gdn there, or remove the node", NameNodes(st.OldNodes))
 	}
-	var ids, names []string
+	ids, names, err := s.findWorkspaces(ctx, object, r.Workspaces)
+	if err != nil {
+		return st, err
+	}
 	next := st.Grants
-	for _, ref := range r.Workspaces {
-		w, err := s.workspaces.Find(ctx, ref)
-		if err != nil {
-			return st, err
-		}
-		ids, names = append(ids, w.ID), append(names, w.Name)
-		g.Workspace = w.ID
+	for _, g.Workspace = range ids {
 		next = origingrant.Add(next, g)
 	}
-	st.CutOff, err = s.cutOff(ctx, st.Grants, next)
+	st.CutOff, err = s.cutOffBetween(ctx, st.Grants, next)
 	st.Effects = cutOffEffects(r.Subject, st.CutOff)
 	if err != nil || r.DryRun {
 		return st, err
@@ -215,12 +232,30 @@ func (s *Grants) Add(ctx context.Context, p model.Principal, r GrantRequest) (Gr
 	return st, err
 }
 
+// findWorkspaces returns the IDs and names of the workspaces to which object is granted.
+func (s *Grants) findWorkspaces(ctx context.Context, object string, refs []string) (ids, names []string, _ error) {
+	if len(refs) == 0 || len(refs) > origingrant.MaxGrants {
+		return nil, nil, model.Malformed("", object, "workspace_missing", "name between 1 and %d workspaces", origingrant.MaxGrants)
+	}
+	for _, ref := range refs {
+		w, err := s.workspaces.Find(ctx, ref)
+		if err != nil {
+			return nil, nil, err
+		}
+		ids, names = append(ids, w.ID), append(names, w.Name)
+	}
+	return ids, names, nil
+}
+
 // Remove revokes the grant of a range or a directory to a workspace, given by name or ID. The caller
 // must be an operator.
 func (s *Grants) Remove(ctx context.Context, p model.Principal, text, workspace string) (GrantStatus, error) {
 	st, err := s.Status(ctx, p)
 	if err != nil {
 		return st, err
+	}
+	if text == origingrant.Unreserved {
+		return s.removeUnreserved(ctx, p, st.Unreserved, workspace)
 	}
 	revoked, _, err := parseSubject(text)
 	if err != nil {
@@ -246,6 +281,6 @@ func (s *Grants) Remove(ctx context.Context, p model.Principal, text, workspace 
 	if err != nil {
 		return st, err
 	}
-	st.CutOff, _ = s.cutOff(ctx, before, st.Grants) // the revocation has succeeded even without this list
+	st.CutOff, _ = s.cutOffBetween(ctx, before, st.Grants) // the revocation has succeeded even without this list
 	return st, nil
 }

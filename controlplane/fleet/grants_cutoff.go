@@ -69,8 +69,11 @@ func (l liveZones) withPrivateBackends(ctx context.Context) ([]*zone.Zone, map[z
 	return zones, owners, err
 }
 
-func reservationsOf(grants []origingrant.Grant, severalWorkspaces bool) Reservations {
-	return Reservations{Ranges: origingrant.NewTable(grants), Directories: origingrant.NewDirectoryRule(grants, severalWorkspaces)}
+// with returns r with other grants of ranges and directories.
+func (r Reservations) with(grants []origingrant.Grant) Reservations {
+	r.Ranges.Reserved = origingrant.NewTable(grants)
+	r.Directories = origingrant.NewDirectoryRule(grants, r.Directories.NeedsGrant)
+	return r
 }
 
 // A backend is a directory, a socket or a private origin of a zone.
@@ -124,18 +127,21 @@ func (s *Grants) CheckTransfer(ctx context.Context, from string, to model.Worksp
 	return nil
 }
 
-// cutOff returns the published origins and directories that work with the existing grants, but not
-// with the next ones.
-func (s *Grants) cutOff(ctx context.Context, existing, next []origingrant.Grant) (lost []model.Problem, _ error) {
+// cutOffBetween is cutOff for two lists of grants.
+func (s *Grants) cutOffBetween(ctx context.Context, existing, next []origingrant.Grant) ([]model.Problem, error) {
+	current, err := s.Reservations(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.cutOff(ctx, current.with(existing), current.with(next))
+}
+
+// cutOff returns the published origins and directories that work before a change of grants, but not after it.
+func (s *Grants) cutOff(ctx context.Context, before, after Reservations) (lost []model.Problem, _ error) {
 	zones, owners, err := s.live.withPrivateBackends(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("finding the zones that would lose access: %w", err)
 	}
-	several, err := s.store.HasSeveralWorkspaces(ctx)
-	if err != nil {
-		return nil, err
-	}
-	before, after := reservationsOf(existing, several), reservationsOf(next, several)
 	names := map[string]string{}
 	for _, z := range zones {
 		workspace := owners[z.ID]

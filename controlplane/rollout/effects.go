@@ -30,7 +30,9 @@ type Sides struct {
 	Restores func(zone.ID) bool
 	// Warnings holds what validation has found in Next.
 	Warnings []snapshot.Problem
-	list     string // see seal.Preview
+	// SharedOrigins holds the effects of the zones that begin to use another workspace's private origin.
+	SharedOrigins map[zone.ID]evidence.ImpactEffect
+	list          string // see seal.Preview
 }
 
 func (s Sides) restores(id zone.ID) bool { return s.Restores != nil && s.Restores(id) }

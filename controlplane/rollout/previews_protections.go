@@ -41,6 +41,9 @@ func (s *Previews) withMistakes(change Sides, impact *Impact) *Impact {
 			ruleMistakes(change, live, next),
 			s.openCopies(live, next),
 		)
+		if shared, isShared := change.SharedOrigins[next.ID]; isShared {
+			effects = append(effects, shared)
+		}
 		effects = append(effects, firstEffects(found, func(more int) (before, after string) {
 			return fmt.Sprintf("%d more protections or options", more), "not working as they are written"
 		})...)

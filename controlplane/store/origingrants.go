@@ -66,8 +66,7 @@ func (s originGrants) AddSubject(ctx context.Context, subject string, workspaces
 	if err != nil {
 		return err
 	}
-	// Nodes must know a zone's workspace before the grant, or they would refuse its rightful user.
-	if err := ownership.PublishOwners(ctx, ownerRecords{db: s.db, always: true}); err != nil {
+	if err := s.db.publishOwners(ctx); err != nil {
 		return err
 	}
 	return s.change(ctx, a, func(all []origingrant.Grant) ([]origingrant.Grant, error) {

@@ -239,10 +239,17 @@ func (q querier) requireGrants(ctx context.Context, in *inheritance) error {
 	return q.putDirectoryRule(ctx, true)
 }
 
-// waiveGrants lets the last remaining workspace serve directories without a grant again.
+// waiveGrants lets the last remaining workspace use directories and private ranges without a grant again.
 func (q querier) waiveGrants(ctx context.Context) error {
 	workspaces, err := q.workspacesUpToTwo(ctx)
 	if err != nil || workspaces > 1 {
+		return err
+	}
+	confined, err := q.confinedWorkspaces(ctx)
+	if err != nil {
+		return err
+	}
+	if err := q.putRangeRules(ctx, slices.Sorted(maps.Keys(confined)), false); err != nil {
 		return err
 	}
 	return q.putDirectoryRule(ctx, false)

@@ -25,14 +25,21 @@ func (db *DB) CreateWorkspace(ctx context.Context, w model.Workspace, a model.Au
 	if err != nil {
 		return fmt.Errorf("create workspace %q: find the directories that sites serve: %w", w.Name, err)
 	}
+	if err := db.publishOwners(ctx); err != nil {
+		return fmt.Errorf("create workspace %q: %w", w.Name, err)
+	}
 	err = db.writeDirectory(ctx, func(q querier) error {
 		_, err := q.exec(ctx, `INSERT INTO edge.workspace (id, name, plan, created_at) VALUES ($1, $2, $3, $4)`,
 			w.ID, w.Name, w.Plan, timeArg(w.CreatedAt))
 		if err != nil {
 			return q.workspaceIdentity(err, w)
 		}
-		if inherited == nil {
-			return nil
+		workspaces, err := q.workspacesUpToTwo(ctx)
+		if err != nil || workspaces == 1 {
+			return err
+		}
+		if err := q.putRangeRules(ctx, []string{w.ID}, true); err != nil || inherited == nil {
+			return err
 		}
 		return q.requireGrants(ctx, inherited)
 	}, a)

@@ -36,6 +36,9 @@ const (
 	// KindDirectoryRule has one item, which belongs to no zone.
 	KindDirectoryRule = "directory_rule"
 	FieldNeedsGrant   = "needs_grant"
+	// KindRangeRule has an item for each workspace that may need a grant for every private address. It has
+	// the workspace's ID as its name, belongs to no zone, and has FieldNeedsGrant.
+	KindRangeRule = "range_rule"
 
 	// These kinds belong to no zone ID either. Package zonedns encodes their values. KindZoneDNS has
 	// an item for each zone name, and KindFleetDNS has one.

@@ -35,7 +35,7 @@ func (e *DeniedError) Error() string {
 	if e.Undecided {
 		return fmt.Sprintf("origin address %s is refused: the node does not know yet whether the workspace may use it", e.Addr)
 	}
-	return fmt.Sprintf("origin address %s is refused: it is reserved for other workspaces; an operator can run gdn origin-grant add", e.Addr)
+	return fmt.Sprintf("origin address %s is refused: it is not granted to the workspace; an operator can run gdn origin-grant add", e.Addr)
 }
 
 // decisionWait is how long a dial waits for the grants or for its zone's workspace. A zone that is
@@ -49,6 +49,8 @@ type Gate struct {
 
 	mu    sync.Mutex // orders changes with the registration of connections
 	conns map[zone.ID]map[*openConn]struct{}
+
+	confined atomic.Pointer[map[string]bool] // each workspace has a separate record
 
 	// These parts of the DirectoryRule arrive in separate records.
 	needsGrant  atomic.Bool
@@ -72,6 +74,7 @@ type openConn struct {
 func NewGate(owners *fair.Owners) *Gate {
 	g := &Gate{owners: owners, conns: map[zone.ID]map[*openConn]struct{}{}, inherited: map[Use]bool{}}
 	g.state.Store(new(gateState))
+	g.confined.Store(new(map[string]bool))
 	return g
 }
 
@@ -85,10 +88,10 @@ func (g *Gate) Await() {
 // Awaiting reports whether Await is in effect.
 func (g *Gate) Awaiting() bool { return g.state.Load().unknown }
 
-// HasGrants reports whether any range or directory is granted, or denied by a revocation.
+// HasGrants reports whether any range or directory is granted, or denied to a workspace.
 func (g *Gate) HasGrants() bool {
 	s := g.state.Load()
-	return len(s.table)+len(s.directories) > 0 || s.revocations
+	return len(s.table)+len(s.directories)+len(*g.confined.Load()) > 0 || s.revocations
 }
 
 // Set replaces the grants, and closes the connections that they deny.
@@ -121,12 +124,14 @@ func (g *Gate) closeDenied(id zone.ID) {
 }
 
 func (g *Gate) check(id zone.ID, a netip.Addr) error {
-	switch s := g.state.Load(); {
-	case !s.unknown && len(s.table) == 0:
+	s := g.state.Load()
+	rule := RangeRule{Reserved: s.table, Confined: *g.confined.Load()}
+	switch {
+	case !s.unknown && rule.IsEmpty():
 	case s.unknown && originguard.Check(a, nil) != nil:
 		return &DeniedError{Addr: a, Undecided: true}
 	default:
-		if workspace := g.owners.Of(id).Workspace(); s.table.Denies(a, workspace) {
+		if workspace := g.owners.Of(id).Workspace(); rule.Denies(a, workspace) {
 			return &DeniedError{Addr: a, Undecided: workspace == ""}
 		}
 	}

@@ -138,7 +138,7 @@ var ofOrigins = []Declaration{{
 	Fixes: replaceServer("use a public address, or have an operator allow its range with GUARDYN_ALLOWED_ORIGINS (--allow-origins), " +
 		"which is allowedOrigins in the Helm chart"),
 }, {
-	Code: NotGranted, Severity: Failing, Subject: Origin, Cause: "The server's address is reserved for other workspaces.",
+	Code: NotGranted, Severity: Failing, Subject: Origin, Cause: "The server's address is not granted to the workspace.",
 	Fixes: grant("address", "RANGE", replaceServer),
 }, {
 	Code: GrantsUnknown, Severity: Failing, Subject: Origin, Cause: "A node has not received the grants yet.",
@@ -383,7 +383,7 @@ var ofZones = []Declaration{{
 		{Text: "prove that you own the domain, or ask an operator to approve the zone", Action: remedy.Prove, Command: "gdn zone prove {zone}"},
 	},
 }, {
-	Code: OriginNotGranted, Severity: Warning, Subject: Zone, Cause: "A saved origin is reserved for other workspaces.",
+	Code: OriginNotGranted, Severity: Warning, Subject: Zone, Cause: "A saved origin is not granted to the workspace.",
 	Fixes:   grant("address", "RANGE", editPool),
 	Follows: []Code{NotGranted}, Within: SameZone,
 }}

@@ -214,11 +214,11 @@ func TestTrialsObeyOriginGrants(t *testing.T) {
 		f.putPool(f.beta, "beta.example", zone.Pool{Origins: []zone.Origin{{Name: "app", Address: f.origin}}})
 		plan, err := f.API.Plan(t.Context(), client.PlanOptions{})
 		f.Must(nil, err)
-		if !strings.Contains(fmt.Sprint(plan.Warnings), "reserved for other workspaces") {
+		if !strings.Contains(fmt.Sprint(plan.Warnings), "not granted to the workspace") {
 			t.Errorf("warnings: %v", plan.Warnings)
 		}
 		id := f.StartRollout(&client.RolloutOptions{Mode: "coordinated", ConfirmWindow: new(client.Duration(time.Minute)), AcceptImpact: true})
-		if r := f.AwaitEnd(id, barrier.Reverted); !strings.Contains(r.Reason, "reserved for other workspaces") {
+		if r := f.AwaitEnd(id, barrier.Reverted); !strings.Contains(r.Reason, "not granted to the workspace") {
 			t.Errorf("the trial's probe did not report the grant: %s", r.Reason)
 		}
 		time.Sleep(2 * time.Second)

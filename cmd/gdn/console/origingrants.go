@@ -70,8 +70,8 @@ func cutOffError(lost []client.Problem) error {
 }
 
 func revocationQuestion(g client.OriginGrant) string {
-	consequence := "A range without grants is open to every workspace."
-	if origingrant.IsDirectory(g.Range) {
+	consequence := "A range without grants is open to the workspaces that have the grant private."
+	if origingrant.IsDirectory(g.Range) || g.Range == origingrant.Unreserved {
 		consequence = "The sites that depend on it stop."
 	}
 	return "Revoke this grant of " + g.Range + "? " + consequence

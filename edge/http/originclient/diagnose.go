@@ -37,7 +37,7 @@ func Diagnose(err error) (code problem.Code, cause string) {
 	if denied, ok := errors.AsType[*origingrant.DeniedError](err); ok && denied.Undecided {
 		return problem.GrantsUnknown, "the node does not know yet whether the workspace may use its private address"
 	} else if ok {
-		return problem.NotGranted, "its private address is reserved for other workspaces"
+		return problem.NotGranted, "its private address is not granted to the workspace"
 	}
 	if socket, ok := errors.AsType[*staticfiles.SocketError](err); ok {
 		if code = problem.OfSocket(err); code == problem.SocketNotGranted {

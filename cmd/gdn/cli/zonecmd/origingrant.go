@@ -27,7 +27,7 @@ func (a *Commands) OriginGrantCommand() *cobra.Command {
 			return err
 		}
 		t := &cmdutil.Table{Head: []string{"RANGE", "WORKSPACE", "GRANTED", "ZONES"}}
-		for _, g := range slices.Concat(all.Grants, all.Inherited) {
+		for _, g := range slices.Concat(all.Grants, all.Unreserved, all.Inherited) {
 			t.Row(g.Range, cmp.Or(g.Workspace, g.WorkspaceID+" (deleted)"), cmdutil.Moment(g.GrantedAt), cmp.Or(g.Zone, "all"))
 		}
 		for _, dir := range all.Closed {
@@ -77,7 +77,10 @@ func (a *Commands) originGrantAddCommand() *cobra.Command {
 	cmd.Long = cmd.Short + `.
 
 The command names the published sites and pools of other workspaces that lose access, and asks at a
-terminal. Without a terminal, it refuses such a grant until --accept names that effect.`
+terminal. Without a terminal, it refuses such a grant until --accept names that effect.
+
+The RANGE private stands for every private address that no other grant reserves, and closes nothing.
+The first workspace has it. One that is created later needs a grant for any private origin.`
 	cmd.Args = cmdutil.Args(2, 1+origingrant.MaxGrants)
 	cmd.Flags().BoolVar(&g.AcceptDisruption, "accept-disruption", false, "grant it even if other workspaces lose access")
 	publishcmd.AcceptFlag(cmd, &g.Accept, publishcmd.AcceptHelp)

@@ -51,6 +51,13 @@ func (g *originGrants) put(value map[string]string) {
 	}
 }
 
+func (g *originGrants) confine(workspace string, isConfined bool) {
+	origingrant.SetConfined(g.Gate, workspace, isConfined)
+	if isConfined {
+		g.mark()
+	}
+}
+
 // applyRule puts the received rule for directories into effect. The records of a batch are installed
 // in any order, so doing that at once could stop a site whose inherited grant is in the same batch.
 func (g *originGrants) applyRule() { origingrant.SetNeedsGrant(g.Gate, g.needsGrant) }

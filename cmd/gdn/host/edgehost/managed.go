@@ -81,7 +81,7 @@ func (m *managedState) prepare(ctx context.Context) {
 	absent := m.Absent(ctx)
 	switch {
 	case !m.grants.Awaiting():
-	case absent(managed.KindOriginGrants):
+	case absent(managed.KindOriginGrants) && absent(managed.KindRangeRule):
 		m.grants.current()
 	default:
 		m.grants.mark()
@@ -119,6 +119,8 @@ func (m *managedState) Put(k managed.Key, value map[string]string) error {
 		origingrant.LoadInherited(m.grants.Gate, k.Zone, value)
 	case managed.KindDirectoryRule:
 		m.grants.needsGrant = value[managed.FieldNeedsGrant] == "true"
+	case managed.KindRangeRule:
+		m.grants.confine(k.Name, value[managed.FieldNeedsGrant] == "true")
 	case managed.KindZoneDNS, managed.KindFleetDNS:
 		return m.dns.put(k, value)
 	}

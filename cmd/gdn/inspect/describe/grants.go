@@ -32,7 +32,7 @@ func Reopened(r client.OriginRevocation, left []client.OriginGrant) string {
 		deciding = append(deciding, g)
 	}
 	if deciding == nil {
-		return fmt.Sprintf("%s has no grant left, so every workspace can use it again; to close it, grant it to another workspace", revoked)
+		return fmt.Sprintf("%s has no grant left, so every workspace with the grant private can use it; to close it, grant it to another workspace", revoked)
 	}
 	var gainers []string
 	for _, g := range deciding {
