@@ -207,7 +207,7 @@ func New(cfg Config) (*Plane, error) {
 		Store: db.Core, Index: db.Index, Certificates: db.Certificates, Cohort: cfg.Cohort, Reports: reports,
 		TrafficHistory: db.TrafficHistory, CountHistory: db.Counts, Members: db.Members,
 		Unknown: db.Unknown, Problems: db.Problems, Grants: db.OriginGrants,
-		Events: db.Events, Clock: clock, Log: log, Counters: &p.count,
+		Events: db.Events, Clock: clock, Log: log, Counters: &p.count, BuiltInNode: cfg.BuiltInNode,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)
 	p.joining = joining.New(joining.Config{

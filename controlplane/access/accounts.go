@@ -46,8 +46,17 @@ func (c *Accounts) DeleteUser(ctx context.Context, p model.Principal, email stri
 	}
 	a := c.audit.Entry(p, "", "user.delete", u.Email)
 	a.Detail = model.AuditDetail(map[string]any{"user_id": u.ID, "operator": u.Operator})
+	workspaces, err := c.store.UserWorkspaces(ctx, u.ID)
+	if err != nil {
+		return err
+	}
+	// Admins see only the entries of their workspace.
+	var entries []model.AuditEntry
+	for _, w := range workspaces {
+		entries = append(entries, c.audit.Entry(p, w.ID, a.Action, u.Email))
+	}
 	defer c.auth.Forget()
-	return c.store.DeleteUser(ctx, u.ID, a)
+	return c.store.DeleteUser(ctx, u.ID, append(entries, a)...)
 }
 
 // DeleteWorkspace deletes a workspace with its roles and tokens. Unless deleteZones is set, it must

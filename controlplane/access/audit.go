@@ -67,7 +67,11 @@ func (s *AuditLog) Entry(p model.Principal, ws, action, target string) model.Aud
 }
 
 func (s *AuditLog) membershipEntry(p model.Principal, ws, email string, before, after model.Role) model.AuditEntry {
-	a := s.Entry(p, ws, "membership.set", email)
+	action := "membership.set"
+	if after == "" {
+		action = "membership.remove"
+	}
+	a := s.Entry(p, ws, action, email)
 	a.Detail = model.AuditDetail(map[string]any{"before": string(before), "role": string(after)})
 	return a
 }

@@ -166,6 +166,13 @@ func (c *credentials) find(hash [32]byte) (credential, uint64, bool) {
 	return v, c.era, ok
 }
 
+// Era returns a number that changes whenever a credential may have ended.
+func (c *credentials) Era() uint64 {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.era
+}
+
 // remember caches v, unless the cache was cleared since era, in which case v may be stale.
 func (c *credentials) remember(hash [32]byte, v credential, era uint64) {
 	c.mu.Lock()

@@ -129,7 +129,8 @@ func (m manager) view(c Credential) (Credential, bool) {
 	}
 	actsElsewhere := c.Operator || len(inReach) < len(c.Workspaces)
 	followsToken := c.Kind == KindToken || c.Via == ViaToken
-	c.CanEnd = endable && (followsToken || (m.Role == model.RoleAdmin && !actsElsewhere))
+	isOperatorsToken := c.Kind == KindToken && c.Operator
+	c.CanEnd = endable && !isOperatorsToken && (followsToken || (m.Role == model.RoleAdmin && !actsElsewhere))
 	if actsElsewhere && !followsToken { // its details may come from another workspace
 		c.Issuer, c.Address = "", ""
 	}

@@ -42,7 +42,7 @@ type Store interface {
 
 	// SetOperator and DeleteUser return ErrInUse if no operator would remain.
 	SetOperator(ctx context.Context, userID string, operator bool, a model.AuditEntry) error
-	DeleteUser(ctx context.Context, userID string, a model.AuditEntry) error
+	DeleteUser(ctx context.Context, userID string, entries ...model.AuditEntry) error
 	// DeleteWorkspace applies the zone deletions, then deletes the workspace with its memberships and
 	// tokens. It returns ErrInUse if a zone remains.
 	DeleteWorkspace(ctx context.Context, ws string, zones []model.ZoneChange, a model.AuditEntry) error

@@ -1,7 +1,9 @@
 package access
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -90,7 +92,7 @@ func (s *Tokens) CreateToken(ctx context.Context, p model.Principal, r TokenRequ
 	}
 	t := model.Token{UserID: user.ID, Workspace: ws}
 	if own {
-		if err := s.checkOwnToken(ctx, p, r); err != nil {
+		if err := s.checkOwnTokens(ctx, p); err != nil {
 			return NewToken{}, err
 		}
 		t.Parent = p.TokenID
@@ -112,9 +114,8 @@ func managesOnlyOwn(p model.Principal) (bool, error) {
 // maxOwnTokens is the number of valid tokens up to which a viewer or an editor can create more.
 const maxOwnTokens = 100
 
-// checkOwnToken validates the request of a viewer or an editor. The new token must not outlive the
-// one in use, whose expiry an admin may have chosen.
-func (s *Tokens) checkOwnToken(ctx context.Context, p model.Principal, r TokenRequest) error {
+// checkOwnTokens returns an error if a viewer or an editor has too many tokens to create another.
+func (s *Tokens) checkOwnTokens(ctx context.Context, p model.Principal) error {
 	valid := 0
 	for page := (model.Page{Limit: model.MaxPage}); ; {
 		l, err := s.index.TokenPage(ctx, p.Workspace, p.UserID, page)
@@ -123,10 +124,6 @@ func (s *Tokens) checkOwnToken(ctx context.Context, p model.Principal, r TokenRe
 		}
 		for _, t := range l.Items {
 			expires := !t.ExpiresAt.IsZero()
-			if t.ID == p.TokenID && expires && (r.ExpiresAt.IsZero() || r.ExpiresAt.After(t.ExpiresAt)) {
-				return model.Malformed("", "token", "expiry_invalid", "the token in use expires at %s; choose an earlier expiry, or ask an admin",
-					t.ExpiresAt.UTC().Format(time.RFC3339))
-			}
 			if t.RevokedAt.IsZero() && (!expires || t.ExpiresAt.After(s.clock.Now())) {
 				valid++
 			}
@@ -150,6 +147,12 @@ func (s *Tokens) issueToken(ctx context.Context, p model.Principal, owner model.
 	t.ID, t.Name, t.CreatedAt, t.ExpiresAt = model.NewID(), r.Name, s.clock.Now().UTC(), r.ExpiresAt
 	if err := restrict(&t.Token, p, r.Scope); err != nil {
 		return NewToken{}, err
+	}
+	// A token must not renew itself. An admin or operator in the console is a person, who may.
+	isManagerInConsole := model.CredentialOf(p).Session && t.Parent == ""
+	if outlives(t.ExpiresAt, p) && !isManagerInConsole {
+		return NewToken{}, model.Malformed("", "token", "expiry_invalid", "the token in use expires at %s, so the new one must not "+
+			"be valid for longer; choose an earlier expiry, or ask an admin or operator whose token lasts longer", p.Expires.UTC().Format(time.RFC3339))
 	}
 	if t.Delegated {
 		t.Token.Issuer = model.NextIssuer(p, email)
@@ -225,8 +228,8 @@ func (s *Tokens) tokenWorkspace(ctx context.Context, p model.Principal, ref stri
 	return w.ID, err
 }
 
-// RevokeToken revokes a token. Members can revoke their own, an admin those of their workspace, and
-// an operator any. Other processes stop accepting the token within Config.Refresh.
+// RevokeToken revokes a token. Members can revoke their own, an admin those of their workspace that have
+// no operator rights, and an operator any. Other processes stop accepting the token within Config.Refresh.
 func (s *Tokens) RevokeToken(ctx context.Context, p model.Principal, id string) error {
 	ws, id, err := s.managedToken(ctx, p, id)
 	if err != nil {
@@ -237,7 +240,21 @@ func (s *Tokens) RevokeToken(ctx context.Context, p model.Principal, id string) 
 
 // revoke revokes a token of workspace ws, or of any if that is empty.
 func (s *Tokens) revoke(ctx context.Context, p model.Principal, ws, id string) error {
+	t, err := s.index.TokenByID(ctx, ws, id)
+	if err != nil {
+		return fmt.Errorf("token %s: %w", id, model.Unrepeated(err))
+	}
+	_, holder, err := s.store.TokenByHash(ctx, t.Hash)
+	if err != nil && !errors.Is(err, model.ErrNotFound) { // it may be revoked already
+		return fmt.Errorf("token %s: %w", id, err)
+	}
+	// A standalone server's local commands use such a token, for example.
+	if limitedBy(holder, t).Operator && !p.Operator {
+		return fmt.Errorf("revoking an operator's token is %w; ask an operator", model.ErrForbidden)
+	}
+
 	a := s.audit.Entry(p, p.Workspace, "token.revoke", id)
+	a.Detail = model.AuditDetail(map[string]any{"name": t.Name, "user": cmp.Or(holder.Email, holder.NodeName)})
 	if err := s.store.RevokeToken(ctx, ws, id, s.clock.Now().UTC(), a); err != nil {
 		return fmt.Errorf("token %s: %w", id, model.Unrepeated(err))
 	}

@@ -59,12 +59,12 @@ func needsGrant(a model.TokenAction) bool {
 // limitedBy applies the restrictions of t to its user's principal.
 func limitedBy(p model.Principal, t model.Token) model.Principal {
 	p = model.IssuedBy(p, t.Issuer)
-	p.Delegated = t.Delegated
+	p.Delegated, p.Expires = t.Delegated, t.ExpiresAt
 	p.Operator = p.Operator && !t.Delegated
 	if t.Scope == nil {
 		return p
 	}
-	p.Scope, p.ScopeExpires, p.GrantedBy = t.Scope, t.ExpiresAt, t.GrantedBy
+	p.Scope, p.GrantedBy = t.Scope, t.GrantedBy
 	if t.GrantedBy == "" || p.Role == "" && !p.Operator {
 		p.Scope = &model.TokenScope{Zones: t.Scope.Zones, Actions: slices.DeleteFunc(slices.Clone(t.Scope.Actions), needsGrant)}
 	}
@@ -88,12 +88,17 @@ func restrict(t *model.Token, p model.Principal, scope *model.TokenScope) (err e
 		}
 	case !scopeIncludes(p.Scope, t.Scope):
 		return fmt.Errorf("a token with more zones, actions or records is %w", model.ErrOutOfScope)
-	case !p.ScopeExpires.IsZero() && (t.ExpiresAt.IsZero() || t.ExpiresAt.After(p.ScopeExpires)):
-		return fmt.Errorf("a token that is valid after %s is %w", p.ScopeExpires.Format(time.RFC3339), model.ErrOutOfScope)
+	case outlives(t.ExpiresAt, p):
+		return fmt.Errorf("a token that is valid after %s is %w", p.Expires.Format(time.RFC3339), model.ErrOutOfScope)
 	default:
 		t.Parent, t.GrantedBy = p.TokenID, p.GrantedBy
 	}
 	return nil
+}
+
+// outlives reports whether a token with that expiry would be valid after the token of p.
+func outlives(expiry time.Time, p model.Principal) bool {
+	return !p.Expires.IsZero() && (expiry.IsZero() || expiry.After(p.Expires))
 }
 
 func restricted(t *model.Token) bool { return t.Scope != nil || t.Delegated }

@@ -155,9 +155,10 @@ type call struct {
 	start     time.Time
 	status    int // 0 until the response starts
 	bytes     int64
-	large     bool // holds a slot in Handler.large
-	accepted  bool // respond with 202 Accepted
-	session   bool // the bearer token is a console session
+	large     bool   // holds a slot in Handler.large
+	accepted  bool   // respond with 202 Accepted
+	session   bool   // the bearer token is a console session
+	era       uint64 // that of the authenticator before it accepted the credential
 
 	sent []byte // the body, once decodeJSON has read it
 }
@@ -203,6 +204,13 @@ func (c *call) noContent() error {
 // answer writes a complete response. It ignores write errors, which mean the client disconnected.
 func (c *call) answer(status int, contentType string, body []byte) {
 	hd := c.w.Header()
+	if status < http.StatusBadRequest {
+		if err := c.checkRecipient(); err != nil {
+			clear(hd)
+			c.fail(err)
+			return
+		}
+	}
 	secure(hd)
 	if contentType != "" {
 		hd["Content-Type"] = []string{contentType}
@@ -271,7 +279,7 @@ func (c *call) body(limit int64, types ...string) (io.ReadCloser, error) {
 		_ = http.NewResponseController(c.w).SetReadDeadline(time.Now().Add(readTimeout + nodeproto.TransferTime(limit)))
 		_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(writeTimeout + nodeproto.TransferTime(limit)))
 	}
-	return http.MaxBytesReader(c.w, c.r.Body, limit), nil
+	return revocableBody{http.MaxBytesReader(c.w, c.r.Body, limit), c}, nil
 }
 
 // readJSON decodes one JSON value (RFC 8259, I-JSON names) into v. Unknown or duplicate fields,
@@ -304,6 +312,9 @@ func bodyError(err error) error {
 	var over *http.MaxBytesError
 	if errors.As(err, &over) {
 		return &errTooLarge{over.Limit}
+	}
+	if errors.Is(err, model.ErrUnauthenticated) {
+		return err
 	}
 	return &errBody{err}
 }

@@ -60,6 +60,7 @@ func (h *Handler) nodeRoutes() []*route {
 
 // servePoll handles pollPath. Polls are not written to the access log.
 func (h *Handler) servePoll(w http.ResponseWriter, r *http.Request) {
+	era := h.plane.Access().Auth.Era()
 	p, err := h.authenticate(r)
 	if errors.Is(err, model.ErrUnauthenticated) {
 		h.noteUnknownNode(r)
@@ -74,6 +75,10 @@ func (h *Handler) servePoll(w http.ResponseWriter, r *http.Request) {
 	var a fleet.PollAnswer
 	if err == nil {
 		a, err = h.poll(w, r, p, q)
+	}
+	if err == nil {
+		open := call{h: h, r: r, principal: p, era: era}
+		err = open.checkRevocation()
 	}
 	getsSignedZones := err == nil && a.Artefact != nil && h.plane.Authority().Keeper.AnySigned()
 	if getsSignedZones && r.Header.Get(nodeproto.HeaderSignsZones) == "" {

@@ -196,6 +196,7 @@ func (h *Handler) serve(c *call) {
 		h.run(c)
 		return
 	}
+	c.era = h.plane.Access().Auth.Era()
 	p, err := c.authenticate()
 	if err != nil {
 		c.fail(err)

@@ -36,6 +36,7 @@ type Config struct {
 	AllowedOrigins  []netip.Prefix
 	SecretRecipient string
 	ACMEDirectory   string
+	BuiltInNode     string // the name of the node in this process, if any
 }
 
 // Services holds the parts of this package.
@@ -65,7 +66,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 	s.Nodes = &Nodes{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, audit: a.Audit, auth: a.Auth,
 		keys: l.Keys, state: l.State, reports: c.Reports, presence: s.Presence,
-		allowedOrigins: c.AllowedOrigins, secretRecipient: c.SecretRecipient, removalLookup: make(chan struct{}, 1),
+		builtIn: c.BuiltInNode, allowedOrigins: c.AllowedOrigins, secretRecipient: c.SecretRecipient, removalLookup: make(chan struct{}, 1),
 	}
 	s.Unknown = &UnknownNodes{store: c.Unknown, nodes: s.Nodes, written: map[string]time.Time{}}
 	s.PurgeLog = &PurgeLog{store: c.Store, clock: c.Clock, count: c.Counters, keys: l.Keys, state: l.State}

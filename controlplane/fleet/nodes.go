@@ -69,6 +69,7 @@ type Nodes struct {
 	state           *live.State
 	reports         *Reports
 	presence        *Presence
+	builtIn         string
 	allowedOrigins  []netip.Prefix
 	secretRecipient string
 	checks          []CheckSource
@@ -230,6 +231,9 @@ func (s *Nodes) DeleteNode(ctx context.Context, p model.Principal, ref string) e
 	n, err := s.findNode(ctx, ref)
 	if err != nil {
 		return err
+	}
+	if n.Name == s.builtIn {
+		return fmt.Errorf("node %q is %w as this server's own; to leave it out of rollouts, drain it", n.Name, model.ErrInUse)
 	}
 	if err := s.store.DeleteNode(ctx, n.ID, s.audit.Entry(p, "", "node.delete", n.Name)); err != nil {
 		return fmt.Errorf("node %q: %w", ref, model.Unrepeated(err))

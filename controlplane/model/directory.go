@@ -82,10 +82,10 @@ type Principal struct {
 	// From is the remote address for the audit log. The request handler sets it.
 	From string
 	// These fields repeat the restrictions of the Token. A restricted principal is never an Operator.
-	Scope        *TokenScope
-	ScopeExpires time.Time
-	GrantedBy    string
-	Delegated    bool
+	Scope     *TokenScope
+	Expires   time.Time
+	GrantedBy string
+	Delegated bool
 	// InScope is set by For.
 	InScope bool
 	Source  Source

@@ -90,13 +90,13 @@ func (q querier) setOperator(ctx context.Context, userID string, operator bool) 
 }
 
 // DeleteUser implements access.Store.
-func (db *DB) DeleteUser(ctx context.Context, userID string, a model.AuditEntry) error {
+func (db *DB) DeleteUser(ctx context.Context, userID string, entries ...model.AuditEntry) error {
 	return db.writeDirectory(ctx, func(q querier) error {
 		if err := q.setOperator(ctx, userID, false); err != nil {
 			return err
 		}
 		return q.execFound(ctx, `DELETE FROM edge.app_user WHERE id = $1`, userID)
-	}, a)
+	}, entries...)
 }
 
 // DeleteWorkspace implements access.Store.

@@ -154,3 +154,21 @@ func TestIntegrationApplyKeepsAPause(t *testing.T) {
 		})
 	}
 }
+
+func TestIntegrationEmptyLimitOfAKeyIsRefused(t *testing.T) {
+	t.Parallel()
+	key := func(limit string) string {
+		return zoneConfig + resource("tsig_key", "it", `name = "acme"`, `allow = ["update"]`, limit)
+	}
+	m := startFleet(t).module(key(`names = [for host in [] : "_acme-challenge.${host}"]`))
+	m.run(1, plan, "Empty limit of a TSIG key")
+	m.write("main.tf", key("types = []"))
+	m.run(1, plan, "Empty limit of a TSIG key")
+
+	m.write("main.tf", key("names = null"))
+	m.run(0, apply)
+	// Release 0.9.0 stored the empty set.
+	state := readFile(t, m.dir, "terraform.tfstate")
+	m.write("terraform.tfstate", strings.Replace(state, `"names":null`, `"names":[]`, 1))
+	m.run(0, apply, "0 added, 1 changed, 0 destroyed")
+}

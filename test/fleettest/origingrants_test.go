@@ -47,6 +47,7 @@ func newGrantFleet(t *testing.T) *grantFleet {
 		}
 	})
 	f.Must(f.API.CreateWorkspace(ctx, client.NewWorkspace{Name: "Beta", Plan: "standard"}))
+	f.Must(f.API.GrantOrigins(ctx, client.NewOriginGrant{Range: "private", Workspaces: []string{"Beta"}}))
 	f.Must(nil, f.API.SetMembership(ctx, "operator@example.com", client.Membership{Workspace: "Beta", Role: "admin"}))
 	token, err := f.API.CreateToken(ctx, client.NewToken{Name: "beta", Workspace: "Beta"})
 	f.Must(token, err)

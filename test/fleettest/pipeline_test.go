@@ -30,6 +30,7 @@ func (f fleet) pipelines(n int) (all []*pipeline) {
 	for i := range n {
 		p := &pipeline{f: f, zone: fmt.Sprintf("t%d.example", i)}
 		f.Must(f.API.CreateWorkspace(ctx, client.NewWorkspace{Name: p.zone, Plan: "standard"}))
+		f.Must(f.API.GrantOrigins(ctx, client.NewOriginGrant{Range: "private", Workspaces: []string{p.zone}}))
 		f.Must(f.API.CreateUser(ctx, client.NewUser{Email: "ci@" + p.zone}))
 		f.Must(nil, f.API.SetMembership(ctx, "ci@"+p.zone, client.Membership{Workspace: p.zone, Role: "admin"}))
 		p.admin, _ = p.token(nil)

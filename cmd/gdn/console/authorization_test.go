@@ -166,3 +166,14 @@ func TestTokensThatCannotRead(t *testing.T) {
 	v.get(strings.TrimPrefix(v.get("/").Header.Get("Location"), "/console")).want(200, "!>Live<").submit("purge", "kind", "all").want(303)
 	v.get("/zones/example.org/cache").want(404)
 }
+
+func TestOperatorReadsTheAuditLogWithoutTheAdminRole(t *testing.T) {
+	p := newPlane(t)
+	must(p.client.UpdateUser(t.Context(), "viewer@example.com", client.UserPatch{Operator: new(true)}))
+	token := must(p.client.CreateToken(t.Context(), client.NewToken{Name: "laptop", User: "editor@example.com"}))
+	check(p.client.RevokeToken(t.Context(), token.ID))
+	page := p.signIn("viewer").get("/audit")
+	if page.StatusCode != 200 || !strings.Contains(page.body, "laptop of editor@example.com") {
+		t.Errorf("got %d:\n%s", page.StatusCode, page.body)
+	}
+}

@@ -437,7 +437,7 @@ func navigation(r *request) templ.Component {
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}
-		templ_7745c5c3_Err = navLink(r, admin, "audit", "Audit log").Render(ctx, templ_7745c5c3_Buffer)
+		templ_7745c5c3_Err = navLink(r, auditor, "audit", "Audit log").Render(ctx, templ_7745c5c3_Buffer)
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}

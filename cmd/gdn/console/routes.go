@@ -23,6 +23,7 @@ const (
 	// publisher is an operator, or an admin whom an operator lets publish.
 	publisher audience = "publisher"
 	operator  audience = "operator"
+	auditor   audience = "auditor" // an admin or an operator
 )
 
 // route is a page. Its forms post to the page itself, so that it can show them again with errors.
@@ -96,7 +97,7 @@ func routes() []route {
 		{"/invitations", signedIn, signedIn, listInvitations},
 		{"/tokens", member, member, listTokens},
 		{"/quotas", member, nobody, showQuotas},
-		{"/audit", admin, nobody, listAudit},
+		{"/audit", auditor, nobody, listAudit},
 
 		{"/review", publisher, publisher, review},
 		{"/review/impact", nobody, publisher, replay},
@@ -156,6 +157,8 @@ func (r *request) can(a audience) bool {
 		return r.user.Operator || model.PublishesAsAdmin(r.user)
 	case operator:
 		return r.user.Operator
+	case auditor:
+		return r.can(admin) || r.can(operator)
 	}
 	return false
 }

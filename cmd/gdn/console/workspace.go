@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/console/diff"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/console/form"
@@ -185,7 +186,8 @@ func usageText(u client.CeilingUsage, limit int) string {
 func listAudit(r *request) error {
 	since, _ := time.ParseInLocation(time.DateOnly, r.param("since"), r.timeZone()) // the zero time selects everything
 	entries, err := r.api.Audit(r.ctx, client.AuditOptions{
-		PageOptions: r.pageOptions(), Zone: r.param("zone"), Actor: r.param("actor"), Since: since, All: r.param("all") != "",
+		PageOptions: r.pageOptions(), Zone: r.param("zone"), Actor: r.param("actor"), Since: since,
+		All: r.param("all") != "" || !r.can(admin), // an operator needs no role for that
 	})
 	if isStatus(err, http.StatusUnprocessableEntity) {
 		entries, r.failed = new(client.Page[client.AuditEntry]), r.explain(err)
@@ -193,6 +195,19 @@ func listAudit(r *request) error {
 		return err
 	}
 	return r.page("Audit log", auditPage(r, entries))
+}
+
+// auditTarget returns what an entry is about. That of a token has only an ID as its target.
+func auditTarget(e client.AuditEntry) string {
+	var token struct {
+		Name string `json:"name"`
+		User string `json:"user"`
+	}
+	isOfToken := e.Action == "token.create" || e.Action == "token.revoke"
+	if !isOfToken || json.Unmarshal(e.Detail, &token) != nil || token.User == "" {
+		return excerpt(e.Target)
+	}
+	return excerpt(token.Name + " of " + token.User)
 }
 
 func auditDetail(e client.AuditEntry) string {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/terraform-provider-guardyn/internal/session"
+	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 )
 
 type tsigResource struct{ base }
@@ -43,6 +44,13 @@ func (r *tsigResource) Schema(_ context.Context, _ resource.SchemaRequest, resp 
 			PlanModifiers: []planmodifier.Set{setplanmodifier.RequiresReplace()},
 		}
 	}
+	limit := func(description string) schema.Attribute {
+		return schema.SetAttribute{
+			Optional: true, ElementType: types.StringType, Description: description + " It must not be empty; null means no limit.",
+			Validators:    []validator.Set{nonEmptyLimit{}},
+			PlanModifiers: []planmodifier.Set{setplanmodifier.RequiresReplaceIf(limitDiffers, "", "")},
+		}
+	}
 	resp.Schema = schema.Schema{
 		Description: "A key for zone transfers or dynamic updates. Any change replaces the key and its secret." + importNote("zone", "name"),
 		Attributes: map[string]schema.Attribute{
@@ -53,8 +61,8 @@ func (r *tsigResource) Schema(_ context.Context, _ resource.SchemaRequest, resp 
 				Description: "`hmac-sha256` (default), `hmac-sha384` or `hmac-sha512`.",
 			},
 			"allow":      set(true, "`transfer`, `update` or both."),
-			"names":      set(false, "Full names that updates can change. One label can be `*`."),
-			"types":      set(false, "The record types that updates can change."),
+			"names":      limit("Full names that updates can change. One label can be `*`."),
+			"types":      limit("The record types that updates can change."),
 			"notify":     set(false, "The addresses and ports of secondaries to notify. Operators only."),
 			"expires_at": schema.StringAttribute{Optional: true, PlanModifiers: replace, Description: "When the key stops working, in RFC 3339 form."},
 			"created_at": schema.StringAttribute{Computed: true, PlanModifiers: keep, Description: "When the key was added."},
@@ -64,6 +72,27 @@ func (r *tsigResource) Schema(_ context.Context, _ resource.SchemaRequest, resp 
 			},
 		},
 	}
+}
+
+// nonEmptyLimit refuses an empty set, which the API would take for no limit.
+type nonEmptyLimit struct{}
+
+func (nonEmptyLimit) Description(context.Context) string { return "It must not be empty." }
+
+func (v nonEmptyLimit) MarkdownDescription(ctx context.Context) string { return v.Description(ctx) }
+
+func (nonEmptyLimit) ValidateSet(_ context.Context, req validator.SetRequest, resp *validator.SetResponse) {
+	isSet := !req.ConfigValue.IsNull() && !req.ConfigValue.IsUnknown()
+	if isSet && len(req.ConfigValue.Elements()) == 0 {
+		resp.Diagnostics.AddAttributeError(req.Path, "Empty limit of a TSIG key",
+			"A key cannot be limited to nothing. Omit the key while the set is empty, or write null to allow everything.")
+	}
+}
+
+// limitDiffers keeps a key whose stored empty set becomes null, because it has no limit either way.
+func limitDiffers(_ context.Context, req planmodifier.SetRequest, resp *setplanmodifier.RequiresReplaceIfFuncResponse) {
+	staysUnlimited := len(req.StateValue.Elements()) == 0 && req.PlanValue.IsNull()
+	resp.RequiresReplace = !staysUnlimited
 }
 
 func timestamp(t time.Time) types.String {
@@ -129,7 +158,7 @@ func (r *tsigResource) Read(ctx context.Context, req resource.ReadRequest, resp 
 	}
 }
 
-// Update is called only for another spelling of a name.
+// Update is called only for another spelling of a name, or of no limit.
 func (r *tsigResource) Update(_ context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	resp.State.Raw = req.Plan.Raw
 }

@@ -102,6 +102,7 @@ const neighbourZone = "example.net"
 func addNeighbour(d *drill) {
 	ctx, email := d.t.Context(), "admin@"+neighbourZone
 	d.Must(d.API.CreateWorkspace(ctx, client.NewWorkspace{Name: "neighbour", Plan: "standard"}))
+	d.Must(d.API.GrantOrigins(ctx, client.NewOriginGrant{Range: "private", Workspaces: []string{"neighbour"}}))
 	d.Must(d.API.CreateUser(ctx, client.NewUser{Email: email}))
 	d.Must(nil, d.API.SetMembership(ctx, email, client.Membership{Workspace: "neighbour", Role: "admin"}))
 	admin := d.login(client.NewToken{Name: "admin", User: email, Workspace: "neighbour"})

@@ -131,6 +131,7 @@ func (w *world) addTenant(name string, labels ...string) *tenant {
 	w.pages = append(w.pages, pagesOf(z.hosts...)...)
 
 	w.Must(w.API.CreateWorkspace(ctx, client.NewWorkspace{Name: name, Plan: "standard"}))
+	w.Must(w.API.GrantOrigins(ctx, client.NewOriginGrant{Range: "private", Workspaces: []string{name}}))
 	w.mustRun(w.operator, "workspace", "admin-publish", name, "on")
 	// The third admin edits nothing, and so can review everything.
 	for _, user := range []string{"first", "second", "reviewer"} {

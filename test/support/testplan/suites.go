@@ -71,4 +71,4 @@ var Suites = map[string][]Selection{
 	"interop":          {interop.of(everything)},
 }
 
-var providerTests = shortAcceptance.of(named("Lifecycle|Harm|Warnings|Pause"))
+var providerTests = shortAcceptance.of(named("Lifecycle|Harm|Warnings|Pause|EmptyLimit|WithoutItsRules"))

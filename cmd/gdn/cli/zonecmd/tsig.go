@@ -55,6 +55,10 @@ func (a *Commands) tsigAddCommand() *cobra.Command {
 		switch {
 		case len(k.Allow) == 0:
 			return cmdutil.Usagef(cmd, "pass --allow with transfer, update or both")
+		case cmd.Flags().Changed("name") && len(k.Names) == 0:
+			return cmdutil.Usagef(cmd, "--name is empty; give a pattern, or omit the flag to allow every name")
+		case cmd.Flags().Changed("type") && len(k.Types) == 0:
+			return cmdutil.Usagef(cmd, "--type is empty; give a type, or omit the flag to allow every type")
 		case expires < 0:
 			return cmdutil.Usagef(cmd, "--expires %s: want a positive duration, such as 720h", expires)
 		case expires > 0:

@@ -1,6 +1,7 @@
 package standalone
 
 import (
+	"errors"
 	"context"
 	"log/slog"
 	"net/netip"
@@ -15,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/store"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
 )
 
 func TestStartWarnsAboutRevokedOperatorToken(t *testing.T) {
@@ -46,6 +48,9 @@ func TestStartWarnsAboutRevokedOperatorToken(t *testing.T) {
 		if !revoked {
 			operator, err := s.Control.Plane().Access().Auth.Authenticate(ctx, secrets.OperatorToken)
 			check(err)
+			if err := s.Control.Plane().Fleet().Nodes.DeleteNode(ctx, operator, NodeName); !errors.Is(err, model.ErrInUse) {
+				t.Errorf("removing the server's own node: %v", err)
+			}
 			check(s.Control.Plane().Access().Tokens.RevokeToken(ctx, operator, operator.TokenID))
 		}
 		check(s.Close(context.Background()))
