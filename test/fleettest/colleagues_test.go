@@ -102,7 +102,7 @@ func TestOperatorIsAskedAboutColleaguesEditsBesideTheirOwn(t *testing.T) {
 
 		// The answer must not make a direct apply wait for the nodes.
 		w.Nodes[0].Crash()
-		wantText(w.t, w.agrees(1, "apply --direct"), "applied v")
+		wantText(w.t, w.agrees(1, "apply", "--direct"), "applied v")
 	})
 }
 

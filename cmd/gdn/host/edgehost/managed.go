@@ -56,6 +56,9 @@ func (m *managedState) boot() {
 	m.grants.boot()
 	m.Boot()
 	m.grants.applyRule()
+	if m.Status().Settled {
+		m.grants.loaded()
+	}
 	m.dns.boot()
 	m.booted = true
 }
