@@ -148,9 +148,11 @@ func (s *Tokens) issueToken(ctx context.Context, p model.Principal, owner model.
 	if err := restrict(&t.Token, p, r.Scope); err != nil {
 		return NewToken{}, err
 	}
-	// A token must not renew itself. An admin or operator in the console is a person, who may.
+	// A token must not renew itself. An admin or operator in the console is a person, who may. A token of
+	// RecoverOperator, which alone has no workspace, exists to create a lasting one.
 	isManagerInConsole := model.CredentialOf(p).Session && t.Parent == ""
-	if outlives(t.ExpiresAt, p) && !isManagerInConsole {
+	isRecovery := p.Workspace == ""
+	if outlives(t.ExpiresAt, p) && !isManagerInConsole && !isRecovery {
 		return NewToken{}, model.Malformed("", "token", "expiry_invalid", "the token in use expires at %s, so the new one must not "+
 			"be valid for longer; choose an earlier expiry, or ask an admin or operator whose token lasts longer", p.Expires.UTC().Format(time.RFC3339))
 	}

@@ -40,7 +40,7 @@ func TestOriginGrants(t *testing.T) {
 	p.expect("operator", `POST /v1/origin-grants {"range":"192.0.2.0/24","workspaces":["Other"]}`, 422, "range_invalid")
 	p.expect("operator", `POST /v1/origin-grants {"range":"10.1.0.0/16","workspaces":[]}`, 422, "workspace_missing")
 	p.expect("operator", `POST /v1/origin-grants {"range":"10.1.0.0/16","workspaces":["Other","Nobody"]}`, 404)
-	p.expect("operator", "GET /v1/origin-grants", 200, `{"grants":[]}`)
+	p.expect("operator", "GET /v1/origin-grants", 200, `{"grants":[],`)
 	for range 2 {
 		p.expect("operator", grant, 200, `"workspace":"Other"`, `"allowed":true`, "!old_nodes")
 	}
@@ -80,6 +80,7 @@ func TestOriginGrantsAreLimited(t *testing.T) {
 func TestSharedPrivateOriginNeedsAnOperator(t *testing.T) {
 	p := newPrivatePlane(t)
 	const apply, mark = `POST /v1/config/apply {"accept_disruption":true,"scope":{"zones":["example.net"]}}`, "another workspace uses the private origin 10.0.0.5:80"
+	p.expect("operator", `POST /v1/origin-grants {"range":"private","workspaces":["Other"]}`, 200)
 	p.expect("stranger", `POST /v1/zones {"name":"example.net"}`, 201)
 	p.publish("first")
 	p.expect("editor", putOrigin("example.com", "10.0.0.5:80"), 200)
@@ -129,13 +130,13 @@ func TestOwnersReachNodesBeforeGrantsAndZones(t *testing.T) {
 	p.publish("first")
 	p.expect("editor", putOrigin("example.com", "10.0.0.5:80"), 200)
 	p.publish("second")
-	want("directory_rule")
+	want("range_rule directory_rule")
 	p.expect("operator", `POST /v1/origin-grants {"range":"10.0.0.0/24","workspaces":["Acme"]}`, 200)
-	want("directory_rule owner origin_grants")
+	want("range_rule directory_rule owner origin_grants")
 	p.expect("editor", `POST /v1/zones {"name":"example.net"}`, 201)
 	p.expect("editor", putOrigin("example.net", "app.example.org:80"), 200)
 	p.publish("third")
-	want("directory_rule owner origin_grants owner")
+	want("range_rule directory_rule owner origin_grants owner")
 }
 
 func TestGrantsNameWhatTheyCutOff(t *testing.T) {

@@ -20,6 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane"
 	"github.com/guardyn-edge/guardyn/controlplane/access"
 	"github.com/guardyn-edge/guardyn/controlplane/change"
+	"github.com/guardyn-edge/guardyn/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
@@ -126,6 +127,7 @@ func newPlatform(t *testing.T) *platform {
 	boot := must(access.Bootstrap(ctx, p.db.DB, time.Now(), "operator@example.com", "Own"))(p)
 	p.operator = p.authenticate(boot.Token.Secret)
 	must(p.Plane.Access().Workspaces.CreateWorkspace(ctx, p.operator, "Other", "standard"))(p)
+	must(p.Plane.Fleet().Grants.Add(ctx, p.operator, fleet.GrantRequest{Subject: "private", Workspaces: []string{"Other"}}))(p)
 	p.stranger = p.member("stranger@example.net", "Other", nil)
 	p.createZone(p.operator, ownZone)
 	p.createZone(p.stranger, otherZone)

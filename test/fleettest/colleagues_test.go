@@ -103,6 +103,10 @@ func TestOperatorIsAskedAboutColleaguesEditsBesideTheirOwn(t *testing.T) {
 		// The answer must not make a direct apply wait for the nodes.
 		w.Nodes[0].Crash()
 		wantText(w.t, w.agrees(1, "apply", "--direct"), "applied v")
+
+		w.ann.succeeds("record set example.com idea TXT 2")
+		w.succeeds("record set example.com own TXT 2")
+		w.matches("apply --direct --accept-disruption", "applied v")
 	})
 }
 

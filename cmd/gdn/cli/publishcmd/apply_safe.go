@@ -52,8 +52,8 @@ func (a *Publisher) consent(ctx context.Context, c *client.Client, plan *client.
 	case disruptive && !f.AcceptDisruption:
 		return cmdutil.Hint(errors.New("this plan can interrupt traffic; nothing was published"), "%s", a.disruptiveHint(plan, needed))
 	}
-	// No flag for blanket consent covers the edits of colleagues.
-	ofColleagues := slices.DeleteFunc(needed, func(e client.ImpactEffect) bool { return !isColleaguesEdit(e) })
+	// With blanket consent, the control plane decides whether that covers the edits of colleagues.
+	ofColleagues := slices.DeleteFunc(needed, func(e client.ImpactEffect) bool { return f.AcceptDisruption || !isColleaguesEdit(e) })
 	if _, err := a.consentTo(ctx, "apply", ofColleagues, nil); err != nil {
 		return err
 	}
