@@ -54,8 +54,10 @@ func (c *Census) markRejections(current target, activatedAt time.Time) {
 	rejecting := c.filter(func(n *Standing) bool {
 		failed := n.LastError != nil && n.LastError.Code != nodeproto.CodeHostFailed
 		// A node that could not write before the activation will serve it from memory.
-		mayFollow := isRecent && n.DiskFailed() && !n.AckedAt.After(activatedAt)
-		return n.Presence == nodeproto.Present && failed && !mayFollow && n.lacks(current)
+		if isRecent && n.DiskFailed() && !n.AckedAt.After(activatedAt) {
+			return false
+		}
+		return n.Presence == nodeproto.Present && failed && n.lacks(current)
 	})
 	majority := 2*len(rejecting) > len(c.inContact())
 	for _, n := range rejecting {

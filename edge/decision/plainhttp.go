@@ -34,13 +34,16 @@ const (
 // ChallengeOf keeps a browser from asking for a password that it would send unencrypted.
 func ChallengeOf(d *Decision, z *edge.Zone, r *Request) Challenge {
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
-	hasCredentials := d.authorization != nil || d.site == nil && r.Header["Authorization"] != nil
+	credentials := d.authorization
+	if d.site == nil { // only a site records the visitor's header
+		credentials = r.Header["Authorization"]
+	}
 	switch {
 	case r.Scheme != "http", r.ClaimsHTTPS, strings.HasPrefix(r.Path, challengePath):
 		return ChallengeHere
 	case !isRead: // after a redirect, curl -f -T uploads nothing and exits with 0
 		return ChallengeHere
-	case hasCredentials: // the client has chosen plain HTTP
+	case credentials != nil: // the client has chosen plain HTTP
 		return ChallengeHere
 	case !balancer.DeclaresTLS(z.Config, r.Host), balancer.ProxyTerminatesTLS(z.Config): // HTTPS may not exist
 		return ChallengeHere

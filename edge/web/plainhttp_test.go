@@ -1,6 +1,8 @@
 package web
 
 import (
+	"context"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -99,4 +101,24 @@ func TestHTTPSOnlyDoesNotLoopBehindATLSProxy(t *testing.T) {
 	if got := n.get("/", "X-Forwarded-Proto: http"); got.status != 308 || !strings.HasPrefix(got.header.Get("Location"), "https://") {
 		t.Errorf("over plain HTTP: got %+v", got)
 	}
+}
+
+func TestChallengeStaysAtOtherAddressesOfASite(t *testing.T) {
+	n := &node{t: t}
+	n.Server = NewServer(Config{View: n.live.Load, Addr: "127.0.0.1:0", TLSAddr: "127.0.0.1:0", DefaultSite: "www.example.com"})
+	noError(t, n.Listen())
+	ownPort := newTestListener(t)
+	n.AdoptSitePort(ownPort, "www.example.com", false)
+	ended := make(chan error)
+	go func() { ended <- n.Serve(context.Background()) }()
+	zones := namedSites(newAuthority(t))
+	options(func(b *zone.LoadBalancer) { b.Auth = users(t, "ann") })(zones[0])
+	n.publish(zones...)
+	for url, address := range map[string]net.Addr{"http://www.example.com:8080": ownPort.Addr(), "http://192.0.2.7": n.Addr()} {
+		if got := whoServes(t, address, url, false); got != "401" {
+			t.Errorf("%s: got %s", url, got)
+		}
+	}
+	noError(t, n.Close())
+	noError(t, <-ended)
 }

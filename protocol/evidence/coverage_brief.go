@@ -144,8 +144,8 @@ func Untested(z *ZoneCoverage) string {
 	var lines []string
 	for _, c := range items {
 		isEdit := c.Kind == CoverageEdit || (c.Kind == CoverageURLs && !isCompared)
-		isUntested := isEdit && c.Checked == 0 && c.isGap() && !exercised[c.Name]
-		if isUntested || c.Kind == CoverageHosts {
+		isUnchecked := c.Checked == 0 && c.isGap() && !exercised[c.Name]
+		if (isEdit && isUnchecked) || c.Kind == CoverageHosts {
 			lines = append(lines, c.text(z.Zone))
 		}
 	}

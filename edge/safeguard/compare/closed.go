@@ -116,8 +116,9 @@ func (p *plan) addUntested(all findings) {
 		return
 	}
 	for _, c := range p.cases {
-		// A node without a share of the URLs leaves the test to the others.
-		if !c.used || !c.closedTested || c.closedGap == "" || c.judged {
+		// A node without a share of the URLs sends no test, and leaves that to the others.
+		testFailed := c.closedTested && c.closedGap != ""
+		if !c.used || !testFailed || c.judged {
 			continue
 		}
 		doubt := &harm{harmUntested, strconv.Itoa(c.storedStatus), "not tested, so it may be open (" + string(c.closedGap) + ")"}

@@ -13,13 +13,19 @@ import (
 
 // closesPage reports whether e shows that a backend has refused its page to several strangers.
 func (e *Entry) closesPage() bool {
-	return e.Type == 0 && e.Outcome() == Closed && !e.Local && !e.SignedIn && e.Public()
+	byBackend := e.Outcome() == Closed && !e.Local
+	return byBackend && !e.SignedIn && e.Public()
 }
+
+func (e *Entry) isFor(host, path string) bool { return e.Path == path && e.Name == host }
 
 // closing returns an entry that closes a page, or nil. It prefers the one that is Used.
 func (l *List) closing(host, path string) (found *Entry) {
 	for _, e := range l.entries {
-		if e.Path == path && e.Name == host && e.closesPage() && (found == nil || e.Used) {
+		if !e.isFor(host, path) || !e.closesPage() {
+			continue
+		}
+		if found == nil || e.Used {
 			found = e
 		}
 	}
@@ -43,7 +49,7 @@ func (l *List) ClosedPages() iter.Seq2[string, string] {
 // IsServedToUsers reports whether an entry shows that a signed-in client has got a page.
 func (l *List) IsServedToUsers(host, path string) bool {
 	for _, e := range l.entries {
-		if e.Path == path && e.Name == host && e.SignedIn && e.Status/100 == 2 {
+		if e.isFor(host, path) && e.SignedIn && e.Status/100 == 2 {
 			return true
 		}
 	}

@@ -80,12 +80,17 @@ type protectedPages struct {
 
 // LearnAccess records whom the backend has served or refused. It must follow End.
 func LearnAccess(v *Visit, r *http.Request, d *decision.Decision, status int) {
-	// With the node's own authentication, the headers do not show who has signed in.
-	if v.state == nil || v.CacheHit || v.local || v.Provisional || len(d.Auth) > 0 {
+	if v.state == nil || v.CacheHit || v.local { // no backend has responded
+		return
+	}
+	if len(d.Auth) > 0 { // the node's own authentication hides who has signed in
+		return
+	}
+	if v.Provisional || v.zone.Config.Settings.NoReplay {
 		return
 	}
 	isRefused := exposure.Denies(status)
-	if !isRefused && !isServed(status) || v.zone.Config.Settings.NoReplay {
+	if !isRefused && !isServed(status) {
 		return
 	}
 	hasCredentials := r.Header["Cookie"] != nil || r.Header["Authorization"] != nil
@@ -133,7 +138,7 @@ func (v *Visit) learnRefusal(status int) {
 // follow marks a closed entry as used, now or when a signed-in client next gets its page. It reports
 // whether the list must be stored again.
 func (p *protectedPages) follow(list *learned.List, e *learned.Entry) (changed bool) {
-	if e.Type != 0 || e.Outcome() != learned.Closed || e.Local || !list.IsClosed(e.Name, e.Path) {
+	if e.Outcome() != learned.Closed || e.Local || !list.IsClosed(e.Name, e.Path) {
 		return false
 	}
 	page := hashPage(e.Name, e.Path)
