@@ -92,10 +92,10 @@ func TestOutdatedNodeAsksForNoTraffic(t *testing.T) {
 		f.wantAddresses(2, f.Nodes...)
 		f.serves("1", "page", stale)
 
-		stale.Host.Disconnect(f.Local) // which runs its proxy
+		f.Disconnect(stale.Name)
 		elapse(16 * time.Second)
 		f.wantReady(true, stale)
-		stale.Host.Reconnect(f.Local)
+		f.Reconnect(stale.Name)
 		repair()
 		elapse(5 * time.Second)
 		f.wantUndisturbed(time.Second)

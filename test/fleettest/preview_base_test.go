@@ -42,7 +42,7 @@ func (f fleet) interceptVersions(n *rig.Node, edit func(*http.Response)) {
 	target, err := url.Parse(f.URL)
 	f.Must(target, err)
 	proxy := httputil.NewSingleHostReverseProxy(target)
-	proxy.Transport = &http.Transport{DialContext: f.Local.DialContext, DisableKeepAlives: true}
+	proxy.Transport = &http.Transport{DialContext: n.Host.DialContext, DisableKeepAlives: true} // so that Disconnect applies
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
 	proxy.ModifyResponse = func(r *http.Response) error {
 		if r.Request.URL.Path == "/v1/node/config" && r.StatusCode == http.StatusOK {
