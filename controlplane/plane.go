@@ -241,6 +241,7 @@ func New(cfg Config) (*Plane, error) {
 	p.sites = edit.NewSites(p.edit.Zones, edit.SiteConfig{
 		AllowedOrigins: cfg.AllowedOrigins, ACMEEnabled: cfg.ACMEDirectory != "", Consents: p.consents, AdviseSetting: cfg.AdviseSetting,
 		FleetSupports: p.fleet.Nodes.Supports, Validator: p.status, IssuedUntil: p.fleet.Certificates.IssuedUntil,
+		NodesLackHTTPS: p.fleet.Problems.LackHTTPS,
 		Obstacles: func(ctx context.Context, z *zone.Zone) ([]certstate.Obstacle, error) {
 			nodes, err := p.fleet.Nodes.Active(ctx)
 			return p.fleet.Certificates.Obstacles(nodes)(z), err

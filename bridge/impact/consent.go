@@ -21,10 +21,11 @@ import (
 // Kind is the part of a finding's ID before the colon. A route's or session's ID follows it.
 type Kind string
 
-// Kinds of findings. A filter or transform that fails is a mistake, so it has none.
+// Kinds of findings.
 const (
 	Silent   Kind = "silent"   // the route receives nothing
 	Excluded Kind = "excluded" // its filter passes nothing
+	Failing  Kind = "failing"  // it fails on recent messages, whose format may be obsolete
 	Withheld Kind = "withheld" // its new login may not read some topics
 	Down     Kind = "down"     // the session is down, so the routes from it cannot be tested
 )
@@ -71,7 +72,7 @@ func NewSet(d *document.Document, ids []string) (Set, error) {
 
 func validate(d *document.Document, id string) error {
 	switch kind, subject, _ := strings.Cut(id, ":"); Kind(kind) {
-	case Silent, Excluded, Withheld:
+	case Silent, Excluded, Failing, Withheld:
 		if _, exists := d.Route(subject); !exists {
 			return fmt.Errorf("the document has no route %.100q", subject)
 		}

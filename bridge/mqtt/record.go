@@ -19,10 +19,13 @@ type brokerState struct {
 	Established bool     `json:"established,omitzero"`
 	Unrestored  []string `json:"unrestored,omitempty"` // routes whose restore is unfinished
 	Edited      []string `json:"edited,omitempty"`     // those of them that an edit has requested
+	AtQoS0      bool     `json:"at_qos0,omitzero"`     // see restores.atQoS0
 
 	Routes []routeState   `json:"routes,omitempty"`
 	Edits  []recordedEdit `json:"edits,omitempty"`
 	Drops  dropRecord     `json:"drops,omitzero"`
+
+	isMissing bool // see restores.unrecorded
 }
 
 // recordedEdit is the edit of a route whose restore is unfinished.
@@ -43,7 +46,10 @@ func (s *Session) loadRecord() brokerState {
 	// No cohort's directory has a name with a plus sign.
 	name := fmt.Sprintf("mqtt+%.12x.json", sha256.Sum256([]byte(d.URL+" "+s.clientID)))
 	s.record = &statefile.File[brokerState]{Path: filepath.Join(s.cfg.StateDir, name), Log: s.cfg.Log}
-	return s.record.Load()
+	previous := s.record.Load()
+	// Another member has the record of an exclusive source, and MQTT 3.1.1 sends the retained messages anyway.
+	previous.isMissing = previous.Filters == nil && !d.Exclusive && d.Protocol != document.MQTT311
+	return previous
 }
 
 // resumeRecord takes over an earlier process's unfinished restores and its latest overflow. mu is held.
@@ -51,6 +57,8 @@ func (s *Session) resumeRecord(previous brokerState) {
 	if previous.Filters != nil {
 		s.subs.recorded = previous.Filters
 	}
+	s.restores.atQoS0 = s.restores.atQoS0 || previous.AtQoS0
+	s.restores.unrecorded = s.restores.unrecorded || previous.isMissing
 	for _, id := range previous.Unrestored {
 		s.restores.request(id)
 	}
@@ -104,7 +112,7 @@ func (s *Session) saveRecord() {
 	}
 	s.mu.Lock()
 	state := brokerState{
-		Filters: slices.Collect(maps.Keys(s.subs.unwanted)), Established: s.established,
+		Filters: slices.Collect(maps.Keys(s.subs.unwanted)), Established: s.established, AtQoS0: s.restores.atQoS0,
 		Unrestored: slices.Sorted(maps.Keys(s.restores.wanted)), Routes: s.subs.states, Drops: s.drops,
 	}
 	for _, id := range state.Unrestored {

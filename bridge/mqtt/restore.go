@@ -41,6 +41,10 @@ type restores struct {
 	setsRetain bool
 	// anyIsNewer means that a message without the retain flag may replace a retained one.
 	anyIsNewer bool
+	// atQoS0 means that a retained message has arrived at QoS 0. Brokers queue no such update.
+	atQoS0 bool
+	// unrecorded means that the state directory has nothing on the session, so its routes may have been edited.
+	unrecorded bool
 	// witness is a topic that the broker is known to retain, so a complete snapshot has it.
 	witness string
 
@@ -104,6 +108,17 @@ func (r *restores) subscribed(sub *subscription) {
 	}
 }
 
+// connected requests what a resumed subscription does not bring. routes are those that read from the session.
+func (r *restores) connected(resumed bool, routes []routeState) {
+	mayLackValues := resumed && (r.atQoS0 || r.unrecorded)
+	r.unrecorded = false
+	for _, route := range routes {
+		if mayLackValues && route.retains {
+			r.request(route.ID)
+		}
+	}
+}
+
 // received records a message from the session's own connection.
 func (r *restores) received(m *session.Message) {
 	r.supersede(m)
@@ -113,6 +128,7 @@ func (r *restores) received(m *session.Message) {
 	if !m.Retain {
 		return
 	}
+	r.atQoS0 = r.atQoS0 || m.QoS == 0
 	if r.fresh != nil {
 		r.fresh[m.Topic] = true
 	}

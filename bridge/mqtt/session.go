@@ -208,6 +208,7 @@ func (s *Session) resume(l *link, ack packet) {
 	}
 	s.checkPresent(present)
 	s.retention.connected(present)
+	s.restores.connected(present, s.subs.states)
 	s.in.resume(present)
 	s.queue.resume(present, s.interruptedAt, s.drops.ConnectedAt)
 	s.drops.ConnectedAt = time.Now()

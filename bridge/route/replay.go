@@ -11,8 +11,8 @@ import (
 )
 
 // Replay evaluates next, the route of d that would replace r, on r's recent messages. It returns an
-// error if next fails on significantly more of them, or if its filter excludes them all
-// without consent.
+// error if next fails on significantly more of them, or if its filter excludes them all,
+// unless that is accepted.
 func (r *Route) Replay(ctx context.Context, d *document.Document, next document.Route, accepted impact.Set) error {
 	was, _ := r.cfg.Document.Session(r.cfg.Route.From.Session)
 	is, _ := d.Session(next.From.Session)
@@ -36,8 +36,8 @@ func (r *Route) Replay(ctx context.Context, d *document.Document, next document.
 			}
 		}
 		healthy := verdict.Proportion{Total: c.broken.Total}.PresumeHealthy()
-		if candidate.test(1).Compare(healthy, c.broken) >= verdict.Likely {
-			return fmt.Errorf("route %s: %s; %s", next.ID, c.describeBroken(), correctRoute)
+		if !accepted.Has(impact.Failing, next.ID) && candidate.test(1).Compare(healthy, c.broken) >= verdict.Likely {
+			return fmt.Errorf("route %s: %s; %s%s", next.ID, c.describeBroken(), correctRoute, impact.Failing.Offer(next.ID))
 		}
 	}
 	if !accepted.Has(impact.Excluded, next.ID) && c.excludesAll(candidate) == verdict.Clear {

@@ -1,7 +1,10 @@
 package run
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -30,7 +33,7 @@ func (r *Runner) noteStored(l letters.Letter, path string) {
 	r.losing.Lock()
 	defer r.losing.Unlock()
 	r.storedCount++
-	detail := fmt.Sprintf("%d messages have failed since the start, and are dead letters in %s; correct the cause, and run "+
+	detail := fmt.Sprintf("%d messages have failed since the start, and are dead letters in %s; correct the cause, rename the file, and run "+
 		"gdn bridge resend (the latest is of route %s: %.300s)", r.storedCount, path, l.Route, l.Reason)
 	if r.stored.Note(r.o.Now(), detail) {
 		r.o.Logger.Warn("storing failed messages as dead letters", "route", l.Route, "file", path, "reason", l.Reason)
@@ -42,8 +45,16 @@ func (r *Runner) describeLosses() string {
 	r.losing.Lock()
 	defer r.losing.Unlock()
 	lost, stored := r.loss.Detail(r.o.Now()), r.stored.Detail(r.o.Now())
+	if stored != "" && !r.hasLetters() { // they have been taken, and a second resend would duplicate them
+		stored = ""
+	}
 	if lost == "" || stored == "" {
 		return lost + stored
 	}
 	return lost + "; " + stored
+}
+
+func (r *Runner) hasLetters() bool {
+	_, err := os.Stat(filepath.Join(r.o.StateDir, orphanFile))
+	return !errors.Is(err, fs.ErrNotExist)
 }

@@ -3,7 +3,6 @@ package run
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -66,11 +65,8 @@ func (r *Runner) keepOrphan(route string, d *session.Delivery) {
 		return
 	}
 	if path == "" {
-		// Users do not expect this file, so health points to it.
-		path = filepath.Join(r.o.StateDir, orphanFile)
-		o.kept[name]++
-		r.noteLoss(fmt.Sprintf("a change left %d unconfirmed messages of %s, which are dead letters in %s; "+
-			"to deliver them, %s and run gdn bridge resend", o.kept[name], owner, path, repair))
+		r.keepInStateDir(d, name, owner, repair)
+		return
 	}
 	if o.files[path] == nil {
 		o.files[path] = r.openOrphanFile(path)
@@ -82,11 +78,30 @@ func (r *Runner) keepOrphan(route string, d *session.Delivery) {
 	})
 }
 
+// keepInStateDir stores an orphan in orphanFile. Users do not expect that file, so health points to it, and
+// a disk that fails drops the message instead of blocking the source's other routes.
+func (r *Runner) keepInStateDir(d *session.Delivery, route, owner, repair string) {
+	o, path := &r.orphans, filepath.Join(r.o.StateDir, orphanFile)
+	o.pending.Add(1)
+	r.failed.Add(letters.Of(d, route, orphanReason, r.o.Now()), func(err error) {
+		defer o.pending.Add(-1)
+		if err != nil {
+			r.noteLoss(fmt.Sprintf("lost unconfirmed messages of %s, because %s and they cannot be stored in %s: %v", owner, orphanReason, path, err))
+			d.Drop(orphanReason)
+			return
+		}
+		o.mu.Lock()
+		o.kept[route]++
+		kept := o.kept[route]
+		o.mu.Unlock()
+		r.noteLoss(fmt.Sprintf("a change left %d unconfirmed messages of %s, which are dead letters in %s; "+
+			"to deliver them, %s and run gdn bridge resend", kept, owner, path, repair))
+		d.Settle()
+	})
+}
+
 func (r *Runner) openOrphanFile(path string) *letters.File {
 	r.o.Logger.Warn("storing the remaining messages of a removed route or subscription as dead letters", "file", path)
-	if filepath.Base(path) == orphanFile {
-		_ = os.MkdirAll(r.o.StateDir, 0o700) // the first write reports a failure
-	}
 	failed := func(n int, err error) {
 		if err != nil {
 			r.noteLoss(fmt.Sprintf("the messages of a removed route cannot be stored as dead letters, and block their source: %v", err))

@@ -111,6 +111,17 @@ func TestSharedPrivateOriginNeedsAnOperator(t *testing.T) {
 	p.expect("deploy", apply, 200)
 }
 
+func TestAdvisedGrantOpensNoOriginOfAnotherWorkspace(t *testing.T) {
+	p := newPrivatePlane(t)
+	p.expect("stranger", `POST /v1/zones {"name":"example.net"}`, 201)
+	p.expect("editor", putOrigin("example.com", "10.0.0.5:80"), 200)
+	p.publish("first")
+	for address, subject := range map[string]string{"10.0.0.5:81": "private", "10.0.0.6:80": "10.0.0.6"} {
+		p.expect("stranger", putOrigin("example.net", address), 200)
+		p.expect("stranger", "GET /v1/zones/example.net/status", 200, "origin-grant add "+subject+" ")
+	}
+}
+
 // This plane has no background task that publishes owners, and only one workspace.
 func TestOwnersReachNodesBeforeGrantsAndZones(t *testing.T) {
 	p := newPrivatePlane(t)
@@ -130,7 +141,7 @@ func TestOwnersReachNodesBeforeGrantsAndZones(t *testing.T) {
 	p.publish("first")
 	p.expect("editor", putOrigin("example.com", "10.0.0.5:80"), 200)
 	p.publish("second")
-	want("range_rule directory_rule")
+	want("range_rule origin_grants directory_rule")
 	p.expect("operator", `POST /v1/origin-grants {"range":"10.0.0.0/24","workspaces":["Acme"]}`, 200)
 	want("range_rule directory_rule owner origin_grants")
 	p.expect("editor", `POST /v1/zones {"name":"example.net"}`, 201)

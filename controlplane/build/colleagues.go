@@ -57,23 +57,25 @@ func ColleaguesIn(p model.Principal, d model.Draft) (names []string) {
 }
 
 // ColleagueEffects returns an effect for each zone in which p's apply of pre would publish the edits of a
-// colleague by accident.
+// colleague by accident. That concerns only a scoped token that also edits. Operators, admins and tokens
+// that can only publish exist to publish the edits of others.
 func (pre *Preview) ColleagueEffects(p model.Principal, drafts map[zone.ID]model.Draft) (effects []evidence.ImpactEffect) {
+	if p.Scope == nil || !model.ScopeAllows(p.Scope, model.TokenEditRecords) {
+		return nil
+	}
 	me := model.CredentialOf(p)
-	unintended := pre.unintendedEditors(p, drafts)
 	for _, z := range pre.Plan.Zones {
-		if len(unintended[z.ID]) == 0 {
+		names := ColleaguesIn(p, drafts[z.ID])
+		if len(names) == 0 {
 			continue
 		}
 		// The revisions make consent end with a colleague's next edit, but not with the caller's.
-		var names []string
 		var revisions []int64
-		for _, c := range unintended[z.ID] {
-			names = append(names, c.NameFor(me))
-			revisions = append(revisions, c.Revision)
+		for _, c := range drafts[z.ID].Contributors {
+			if c.IsColleagueOf(me) {
+				revisions = append(revisions, c.Revision)
+			}
 		}
-		slices.Sort(names)
-		names = slices.Compact(names)
 		id := evidence.EffectID(evidence.KindDraft, string(z.ID), fmt.Sprint(revisions))
 		effects = append(effects, evidence.ImpactEffect{
 			ID: id, Accept: id, Kind: evidence.KindDraft, Code: evidence.CodeColleagueEdits, Cause: evidence.CauseEdit, Harmful: true,
@@ -82,31 +84,4 @@ func (pre *Preview) ColleagueEffects(p model.Principal, drafts map[zone.ID]model
 		})
 	}
 	return effects
-}
-
-// unintendedEditors returns, by zone, the colleagues whose edits p may not mean to publish.
-//
-// A scoped token that may edit is a pipeline's, and means only its own. An operator or admin who has edits in
-// the plan may have overlooked those of other users in the workspace. Anyone else is there to publish for others.
-func (pre *Preview) unintendedEditors(p model.Principal, drafts map[zone.ID]model.Draft) map[zone.ID][]model.Contributor {
-	me := model.CredentialOf(p)
-	if me.Scoped && !model.ScopeAllows(p.Scope, model.TokenEditRecords) {
-		return nil
-	}
-	others := map[zone.ID][]model.Contributor{}
-	hasOwnEdits := false
-	for _, z := range pre.Plan.Zones {
-		for _, c := range drafts[z.ID].Contributors {
-			switch {
-			case !c.IsColleagueOf(me):
-				hasOwnEdits = true
-			case me.Scoped, c.User != me.User && pre.Find(z.ID).Workspace == p.Workspace:
-				others[z.ID] = append(others[z.ID], c)
-			}
-		}
-	}
-	if !me.Scoped && !hasOwnEdits {
-		return nil
-	}
-	return others
 }

@@ -53,7 +53,7 @@ func (r *Saved) checkRanges(z *zone.Zone) (problems []snapshot.Problem) {
 			continue
 		}
 		cause := fmt.Sprintf("origin %s has a private address that is not granted to the workspace", o.Endpoint)
-		grant := remedy.GrantPath.By(remedy.Line("origin-grant", "add", o.Addr.String(), workspace))
+		grant := remedy.GrantPath.By(remedy.Line("origin-grant", "add", r.grantFor(o, workspace), workspace))
 		grant.Text = "use another, or ask an operator; " + grant.Text
 		problems = append(problems, snapshot.Problem{
 			Zone: z.Name, ID: z.ID, Object: o.Object, Code: codeOriginNotGranted,
@@ -61,6 +61,21 @@ func (r *Saved) checkRanges(z *zone.Zone) (problems []snapshot.Problem) {
 		})
 	}
 	return problems
+}
+
+// grantFor returns what an operator should grant for o. A grant of an address approves each of its ports, so
+// it is not advised for a server of another workspace. With the other grant, sharedOrigins still guards those.
+func (r *Saved) grantFor(o origingrant.Origin, workspace string) string {
+	if r.Old == nil || r.Grants.Ranges.Reserved.Holders(o.Addr) != nil {
+		return o.Addr.String()
+	}
+	hasAddress := func(other origingrant.Origin) bool { return other.Addr == o.Addr }
+	for z := range r.Old.Zones() {
+		if r.Find(z.ID).Workspace != workspace && slices.ContainsFunc(origingrant.PrivateOrigins(z), hasAddress) {
+			return origingrant.Unreserved
+		}
+	}
+	return o.Addr.String()
 }
 
 // endpointsOf returns those of the private origins of z, which may be nil.

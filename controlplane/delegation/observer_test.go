@@ -227,7 +227,7 @@ func TestStates(t *testing.T) {
 		{"private server", zonedns.NotChecked, "private address", func(w *world) { w.moveTo("10.2.0.1", copyOf(serial, example.ID)) }},
 		{"allowed range", zonedns.Delegated, "ns1.test", func(w *world) { w.moveTo("10.1.0.1", copyOf(serial, example.ID)) }},
 		{"another workspace's range", zonedns.NotChecked, "private address", func(w *world) {
-			w.nodes.Grants = origingrant.Table{netip.MustParsePrefix("10.1.0.0/24"): {"beta"}}
+			w.nodes.Grants.Reserved = origingrant.Table{netip.MustParsePrefix("10.1.0.0/24"): {"beta"}}
 			w.moveTo("10.1.0.1", copyOf(serial, example.ID))
 		}},
 		{"too many names", zonedns.NotChecked, "at most 13", func(w *world) {

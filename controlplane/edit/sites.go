@@ -43,6 +43,8 @@ type SiteConfig struct {
 	AdviseSetting func(variable, value string) string
 	// FleetSupports reports whether every active node has a feature.
 	FleetSupports func(ctx context.Context, feature string) (bool, error)
+	// NodesLackHTTPS reports whether a redirect to HTTPS would lead nowhere.
+	NodesLackHTTPS func(ctx context.Context, workspace string) (bool, error)
 	// Obstacles returns what would keep the managed hosts of a zone from getting their certificates.
 	Obstacles func(context.Context, *zone.Zone) ([]certstate.Obstacle, error)
 	// IssuedUntil returns when the issued certificates of a zone's managed hosts expire, by host.
@@ -293,7 +295,14 @@ func (s *Sites) editIn(ctx context.Context, p model.Principal, row model.ZoneRow
 	if err != nil {
 		return out, err
 	}
-	res, err := edit(z, site.Options{Replace: w.Replace, OldNodes: !supported, ValidWildcards: wildcards})
+	options := site.Options{Replace: w.Replace, OldNodes: !supported, ValidWildcards: wildcards}
+	if !exists { // only a new site gets defaults
+		options.NoHTTPS, err = s.NodesLackHTTPS(ctx, p.Workspace)
+		if err != nil {
+			return out, err
+		}
+	}
+	res, err := edit(z, options)
 	if err != nil {
 		return out, model.MalformedBy(row.Name, "site", err)
 	}

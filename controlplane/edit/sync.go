@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/guardyn-edge/guardyn/controlplane/change"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
@@ -88,6 +89,8 @@ type syncRun struct {
 	options     gitops.Options
 	nameServers []string
 	rows        map[string]model.ZoneRow // the zones that have yet to be compared, by name
+	// nodesLackHTTPS reads the nodes' reports once, and only for a new site.
+	nodesLackHTTPS func() (bool, error)
 
 	plan     gitops.Plan
 	changes  map[string][]model.ZoneChange // by sign
@@ -107,6 +110,7 @@ func (y *Syncer) begin(ctx context.Context, p model.Principal, o gitops.Options)
 	}
 	r := &syncRun{Syncer: y, p: p, options: o, nameServers: nameServers, rows: map[string]model.ZoneRow{}, changes: map[string][]model.ZoneChange{}}
 	r.synced = map[zone.ID][]model.ObjectRow{}
+	r.nodesLackHTTPS = sync.OnceValues(func() (bool, error) { return y.sites.NodesLackHTTPS(ctx, p.Workspace) })
 	for page := (model.Page{Limit: model.MaxPage}); ; {
 		l, err := y.zones.ListZones(ctx, p, page)
 		if err != nil {
@@ -203,7 +207,7 @@ func (r *syncRun) completeFile(ctx context.Context, base change.SyncBase, row mo
 		return err
 	}
 	r.plan.Warnings = append(r.plan.Warnings, uploadWarnings(base, have, want)...)
-	if err := want.CompleteHTTPSOnly(have); err != nil {
+	if err := want.CompleteHTTPSOnly(have, r.nodesLackHTTPS); err != nil {
 		return err
 	}
 	want.KeepCertificates(have)

@@ -26,8 +26,9 @@ type GrantStore interface {
 	AddGrants(ctx context.Context, p netip.Prefix, workspaces []string, a model.AuditEntry) error
 	// RemoveGrant returns ErrNotFound if there is no such grant.
 	RemoveGrant(ctx context.Context, p netip.Prefix, workspace string, a model.AuditEntry) error
-	// SendOwners writes the missing or wrong owner records of saved zones. It records no audit entry.
-	SendOwners(ctx context.Context, zones []zone.ID) error
+	// SendOwners writes the missing or wrong owner records of zones. That of a saved zone names its stored
+	// workspace, and any other expires soon. It records no audit entry.
+	SendOwners(ctx context.Context, workspaces map[zone.ID]string) error
 
 	// AddSubject and RemoveSubject are like AddGrants and RemoveGrant for a directory. AddSubject can
 	// also return origingrant.ErrPathsTooLong.
@@ -127,10 +128,10 @@ func (s *Grants) Directories(ctx context.Context, p model.Principal) (granted []
 	return slices.Compact(slices.Sorted(slices.Values(granted))), several, err
 }
 
-// SendOwners sends nodes the workspaces of zones that are about to be published. Nodes refuse granted
+// SendOwners sends nodes the workspaces of zones that are about to be tested or published. Nodes refuse granted
 // ranges to a zone without one, and the periodic pass can lag behind in a large installation.
-func (s *Grants) SendOwners(ctx context.Context, zones []zone.ID) error {
-	return s.store.SendOwners(ctx, zones)
+func (s *Grants) SendOwners(ctx context.Context, workspaces map[zone.ID]string) error {
+	return s.store.SendOwners(ctx, workspaces)
 }
 
 // Lacking returns the names of the nodes that do not have a feature.

@@ -101,6 +101,13 @@ func (s *Problems) Nodes(ctx context.Context, workspace string) ([]NodeReport, e
 	return all, err
 }
 
+// LackHTTPS reports whether every connected node is known to listen only for plain HTTP.
+func (s *Problems) LackHTTPS(ctx context.Context, workspace string) (bool, error) {
+	nodes, err := s.Nodes(ctx, workspace)
+	mayHaveHTTPS := func(n NodeReport) bool { return n.Listen.HTTPS != "" || n.Listen.HTTP == "" }
+	return len(nodes) > 0 && !slices.ContainsFunc(nodes, mayHaveHTTPS), err
+}
+
 // nodes is like Nodes, and also counts the nodes that were connected once but are silent now.
 func (s *Problems) nodes(ctx context.Context, workspace string) (all []NodeReport, silent int, err error) {
 	census, err := s.presence.Census(ctx)

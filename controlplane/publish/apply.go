@@ -257,10 +257,7 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *ApplyRequest,
 // of a dry run. A caller that names a reviewed plan has chosen them. The check is not repeated at a change's
 // turn, because a queued apply holds the edits of its plan.
 func (r *ApplyRequest) checkColleagues(d *draft, res *ApplyResult) error {
-	isReviewed := r.ExpectedContentHash != "" && !r.Unreviewed
-	// That is how an operator publishes a repair, which nothing may delay.
-	acceptsAll := r.AcceptDisruption && d.author.Scope == nil
-	if isReviewed || acceptsAll {
+	if r.ExpectedContentHash != "" && !r.Unreviewed {
 		return nil
 	}
 	effects := d.ColleagueEffects(d.author, d.drafts)

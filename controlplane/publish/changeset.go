@@ -235,6 +235,7 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 			return res, err
 		}
 	}
+	s.queue.merger.pipeline.sendOwners(ctx, &mg.Preview, c.Workspace)
 	res.Impact, err = s.queue.merger.pipeline.previews.ReplayFor(ctx, p, mg.Sides(), res.Plan)
 	if res.Impact != nil {
 		mg.addUndoEffects(res.Impact)

@@ -90,6 +90,7 @@ func (s *pipeline) addHarm(ctx context.Context, d *draft, t terms, why *refusal)
 // replay has the nodes replay their recent traffic against d, and sets d.impact. If no preview is
 // possible, that is an error only if strict is set. Otherwise every node counts as missing.
 func (s *pipeline) replay(ctx context.Context, d *draft, strict bool) (err error) {
+	s.sendOwners(ctx, &d.Preview, "")
 	if strict {
 		d.impact, err = s.previews.Replay(ctx, "", d.Sides())
 	} else {
@@ -126,7 +127,7 @@ func (s *pipeline) publish(ctx context.Context, d *draft, keep receipt) (ro *rol
 	if err := s.startWatch(ctx, c); err != nil {
 		return nil, err
 	}
-	s.sendOwners(ctx, &d.Preview)
+	s.sendOwners(ctx, &d.Preview, "")
 	if d.method.Coordinated() {
 		ro, err = s.propose(ctx, c, keep)
 	} else {

@@ -1,8 +1,10 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/controlplane/build"
@@ -12,19 +14,21 @@ import (
 
 // This file holds the work before and after a commit whose failure must not stop a publication.
 
-// sendOwners lets nodes apply the grants to the zones of a plan as soon as they serve them. A failure
-// must not stop a rollback, and the periodic pass repairs it.
-func (s *pipeline) sendOwners(ctx context.Context, pre *build.Preview) {
+// sendOwners lets nodes apply the grants to the zones of a plan as soon as they test or serve them. A failure
+// must not stop a rollback, and the periodic pass repairs it. creator is the workspace of the zones that a
+// dry run would create, and is otherwise empty.
+func (s *pipeline) sendOwners(ctx context.Context, pre *build.Preview, creator string) {
 	if pre.Grants.IsEmpty() {
 		return
 	}
-	var proxying []zone.ID
+	proxying := map[zone.ID]string{}
 	for _, c := range pre.Plan.Zones {
 		if z := pre.Snap.Zone(c.ID); z != nil && (len(z.Pools)+len(z.LoadBalancers) > 0 || slices.ContainsFunc(z.Records, func(r zone.Record) bool { return r.Proxied })) {
-			proxying = append(proxying, z.ID)
+			proxying[z.ID] = cmp.Or(pre.Find(z.ID).Workspace, creator)
 		}
 	}
-	if proxying == nil {
+	maps.DeleteFunc(proxying, func(_ zone.ID, workspace string) bool { return workspace == "" })
+	if len(proxying) == 0 {
 		return
 	}
 	if err := s.grants.SendOwners(ctx, proxying); err != nil {

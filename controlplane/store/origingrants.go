@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -101,7 +102,11 @@ func (s originGrants) RemoveSubject(ctx context.Context, subject, workspace stri
 	})
 }
 
-func (s originGrants) SendOwners(ctx context.Context, zones []zone.ID) error {
+// unsavedLifetime is that of the owner record of a zone that only a dry run has.
+const unsavedLifetime = 10 * time.Minute
+
+func (s originGrants) SendOwners(ctx context.Context, workspaces map[zone.ID]string) error {
+	zones := textArgs(slices.Collect(maps.Keys(workspaces)))
 	return during("publish the owners of zones", s.db.write(ctx, func(q querier) error {
 		now, err := q.now(ctx)
 		if err != nil {
@@ -110,7 +115,23 @@ func (s originGrants) SendOwners(ctx context.Context, zones []zone.ID) error {
 		var records []seal.ManagedRecord
 		err = q.eachIn(ctx, scanOwner(&records, now.Add(ownership.Lifetime)), `
 			SELECT z.id, z.workspace_id FROM edge.zone z LEFT JOIN edge.managed_record m ON m.kind = '`+managed.KindOwner+`' AND m.zone = z.id
-			WHERE z.id IN (?) AND (m.zone IS NULL OR `+otherOwner+`)`, textArgs(zones))
+			WHERE z.id IN (?) AND (m.zone IS NULL OR `+otherOwner+`)`, zones)
+		if err != nil {
+			return err
+		}
+		unsaved := maps.Clone(workspaces)
+		for _, r := range records {
+			delete(unsaved, r.Zone)
+		}
+		err = q.eachIn(ctx, func(rows *sql.Rows) error {
+			var id zone.ID
+			err := rows.Scan(&id)
+			delete(unsaved, id)
+			return err
+		}, `SELECT zone FROM edge.managed_record WHERE kind = '`+managed.KindOwner+`' AND zone IN (?)`, zones)
+		for id, workspace := range unsaved {
+			records = append(records, ownerRecord(id, workspace, now.Add(unsavedLifetime)))
+		}
 		if err == nil && len(records) > 0 {
 			_, err = q.putManaged(ctx, records, now)
 		}
@@ -129,15 +150,19 @@ func (s originGrants) change(ctx context.Context, a model.AuditEntry, edit func(
 		if err != nil {
 			return err
 		}
-		value, err := origingrant.EncodeAll(after)
-		if err != nil {
-			return err
-		}
 		if err := q.replaceGrants(ctx, before, after); err != nil {
 			return err
 		}
-		return q.putPermanent(ctx, seal.ManagedRecord{Kind: managed.KindOriginGrants, Zone: managed.NoZone, Name: managed.OwnerName, Value: value})
+		return q.sendGrants(ctx, after)
 	}, a)
+}
+
+func (q querier) sendGrants(ctx context.Context, all []origingrant.Grant) error {
+	value, err := origingrant.EncodeAll(all)
+	if err != nil {
+		return err
+	}
+	return q.putPermanent(ctx, seal.ManagedRecord{Kind: managed.KindOriginGrants, Zone: managed.NoZone, Name: managed.OwnerName, Value: value})
 }
 
 // replaceGrants stores the difference between two lists of grants.

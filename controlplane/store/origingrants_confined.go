@@ -75,5 +75,13 @@ func (q querier) putRangeRules(ctx context.Context, workspaces []string, isConfi
 	if len(records) == 0 {
 		return nil
 	}
-	return q.putPermanent(ctx, records...)
+	if err := q.putPermanent(ctx, records...); err != nil {
+		return err
+	}
+	// A node that has any rule refuses private origins after a restart, until it has loaded the grants.
+	grants, err := q.originGrants(ctx)
+	if err != nil {
+		return err
+	}
+	return q.sendGrants(ctx, grants)
 }

@@ -25,7 +25,11 @@ func (db *DB) CreateWorkspace(ctx context.Context, w model.Workspace, a model.Au
 	if err != nil {
 		return fmt.Errorf("create workspace %q: find the directories that sites serve: %w", w.Name, err)
 	}
-	if err := db.publishOwners(ctx); err != nil {
+	others, err := db.single().workspacesUpToTwo(ctx)
+	if err == nil && others > 0 { // the first workspace is denied nothing
+		err = db.publishOwners(ctx)
+	}
+	if err != nil {
 		return fmt.Errorf("create workspace %q: %w", w.Name, err)
 	}
 	err = db.writeDirectory(ctx, func(q querier) error {

@@ -121,11 +121,15 @@ const otherOwner = `m.value <> '{"workspace":"' || z.workspace_id || '"}'`
 // scanOwner reads a zone's ID and workspace as a record.
 func scanOwner(records *[]seal.ManagedRecord, expires time.Time) func(*sql.Rows) error {
 	return func(rows *sql.Rows) error {
+		var id zone.ID
 		var workspace string
-		r := seal.ManagedRecord{Kind: managed.KindOwner, Name: managed.OwnerName, Expires: expires}
-		err := rows.Scan(&r.Zone, &workspace)
-		r.Value = map[string]string{managed.FieldWorkspace: workspace}
-		*records = append(*records, r)
+		err := rows.Scan(&id, &workspace)
+		*records = append(*records, ownerRecord(id, workspace, expires))
 		return err
 	}
+}
+
+func ownerRecord(id zone.ID, workspace string, expires time.Time) seal.ManagedRecord {
+	value := map[string]string{managed.FieldWorkspace: workspace}
+	return seal.ManagedRecord{Kind: managed.KindOwner, Zone: id, Name: managed.OwnerName, Expires: expires, Value: value}
 }

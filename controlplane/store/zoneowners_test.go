@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/access"
 	"github.com/guardyn-edge/guardyn/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
+	"github.com/guardyn-edge/guardyn/controlplane/ownership"
 	"github.com/guardyn-edge/guardyn/protocol/managed"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -59,10 +60,11 @@ func TestOwnersOfZonesThatShareResourcesArePublished(t *testing.T) {
 	if after, err := owners.LastEdit(ctx); err != nil || after == before {
 		t.Errorf("the last edit is still %d: %v", after, err)
 	}
-	publish(time.Hour, 1, 1)
-	publish(time.Hour, 9, 3)
-	publish(time.Hour, 9, 0)
-	publish(3*time.Hour, 9, 4)
+	publish(ownership.Lifetime, 9, 0) // they precede the workspace
+	const longer = 3 * ownership.Lifetime
+	publish(longer, 1, 1)
+	publish(longer, 9, 3)
+	publish(longer, 9, 0)
 
 	transfer := `UPDATE edge.zone SET workspace_id = $1 WHERE name = 'pool.example'`
 	if databases[0].name == "SQLite" {

@@ -13,7 +13,8 @@ import (
 // own redirect. h must still have the headers of an untrusted peer.
 func ClaimsHTTPS(h http.Header) bool {
 	// Not every proxy reports the scheme. Browsers send this header only over HTTPS, and to localhost.
-	if h["Sec-Fetch-Mode"] != nil {
+	// Sec-Fetch-Mode would not do, because Node's fetch always sends it.
+	if h["Sec-Fetch-Site"] != nil {
 		return true
 	}
 	const secure = "https"

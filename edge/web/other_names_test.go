@@ -150,7 +150,8 @@ func TestCopiesOfPrivateFilesAreNotSent(t *testing.T) {
 		}
 	}
 	n.publish(site("127.0.0.1:1", servesFiles(root, "")))
-	wantFiles(404, "/config.php.bak", "/config.php~", "/config.PHP_old", "/config.php.save.1", "/config.php.2026-01-05.orig", "/a.phtml.~1~")
+	wantFiles(404, "/config.php.bak", "/config.php~", "/config.PHP_old", "/config.php.save.1", "/config.php.2026-01-05.orig", "/a.phtml.~1~",
+		"/config.php.bak.gz", "/config.php-copy")
 	wantFiles(200, "/function.php.html", "/tool.php.zip", "/notes.bak", "/lib.php.1.tar")
 	n.publish(phpZone("unix:"+root+"/s", zone.PHP{Root: root, Static: []string{"/up"}}))
 	wantFiles(404, "/up/dump.sql.gz", "/up/debug.log.2.gz", "/up/db.sqlite.GZ", "/up/server.key.gz")

@@ -11,7 +11,7 @@ import (
 )
 
 // tlsProxyHeaders are what reaches a node from a browser through a TLS proxy that the zone does not trust.
-var tlsProxyHeaders = []string{"X-Forwarded-Proto: https", "X-Forwarded-Proto: HTTPS, http", "Sec-Fetch-Mode: navigate"}
+var tlsProxyHeaders = []string{"X-Forwarded-Proto: https", "X-Forwarded-Proto: HTTPS, http", "Sec-Fetch-Site: none"}
 
 func TestChallengeMovesToHTTPS(t *testing.T) {
 	a, o, n := newAuthority(t), startOrigin(t), startNode(t, withTLS)
@@ -33,6 +33,9 @@ func TestChallengeMovesToHTTPS(t *testing.T) {
 				got.header.Get("Cache-Control") != "no-store" || got.header.Get("WWW-Authenticate") != "" {
 				t.Errorf("%s: %s got %+v", name, method, got)
 			}
+		}
+		if got := n.get("/", "Sec-Fetch-Mode: cors"); got.status != 307 {
+			t.Errorf("%s: Node's fetch got %+v", name, got)
 		}
 		stayed := map[string]reply{
 			"an upload":         n.ask("PUT", "www.example.com", "/backup"),

@@ -43,8 +43,9 @@ func (s *Zone) withDefaultHTTPS(key ObjectKey, body []byte) []byte {
 }
 
 // CompleteHTTPSOnly sets https_only in the sites whose file leaves it open. A host that current already
-// proxies keeps its value, and a new site gets it if it has a TLS host. current is nil for a new zone.
-func (s *Zone) CompleteHTTPSOnly(current *Zone) (err error) {
+// proxies keeps its value, and a new site gets it if it has a TLS host, unless nodes lack HTTPS. current
+// is nil for a new zone.
+func (s *Zone) CompleteHTTPSOnly(current *Zone, nodesLackHTTPS func() (bool, error)) (err error) {
 	if len(s.defaultHTTPS) == 0 {
 		return nil
 	}
@@ -64,8 +65,12 @@ func (s *Zone) CompleteHTTPSOnly(current *Zone) (err error) {
 		case b.DNSOnly:
 		case isSite, proxied[host]:
 			b.HTTPSOnly = saved.HTTPSOnly
-		default:
-			b.HTTPSOnly = s.Objects[ObjectKey{kinds.TLSHost.Kind, host}] != nil
+		case s.Objects[ObjectKey{kinds.TLSHost.Kind, host}] != nil:
+			lackHTTPS, err := nodesLackHTTPS()
+			if err != nil {
+				return err
+			}
+			b.HTTPSOnly = !lackHTTPS
 		}
 		if !b.HTTPSOnly {
 			continue

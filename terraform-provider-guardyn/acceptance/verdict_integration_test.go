@@ -60,7 +60,7 @@ func TestIntegrationSiteIsNotPublishedWithoutItsRules(t *testing.T) {
 	// The plan fails although the zone does not exist yet.
 	m.run(1, plan, "Cannot publish ruleset example.com/custom", "GUARDYN_ACCEPT=")
 	accept := regexp.MustCompile(`GUARDYN_ACCEPT=\S+`).FindString(m.run(1, apply))
-	strangerGets(http.StatusNotFound)
+	strangerGets(http.StatusServiceUnavailable) // the nodes have no version yet
 
 	// The plan only warns, because it might create the list.
 	m.write("main.tf", blocking("in_list(ip.src, 'absent')"))

@@ -26,6 +26,10 @@ func (l *ledger) resendStored(n int, repair func()) {
 	repair()
 	stored, err := os.ReadFile(l.stateFile())
 	check(l.t, err)
+	check(l.t, os.Remove(l.stateFile()))
+	if loss := l.Status().Loss; loss != "" {
+		l.t.Errorf("the letters have been taken, but health says: %s", loss)
+	}
 	for line := range bytes.Lines(stored) {
 		check(l.t, l.Resend(l.t.Context(), line))
 	}
@@ -101,4 +105,21 @@ func TestMessagesOfAnUnknownSubscriptionAreExplained(t *testing.T) {
 	if loss := l.Status().Loss; strings.Contains(loss, "route ,") {
 		t.Error(loss)
 	}
+}
+
+func TestMessagesOfAnUnknownSubscriptionNeverWaitForTheDisk(t *testing.T) {
+	t.Parallel()
+	b, l := testmosquitto.StartInProcess(t), newLedger(t)
+	l.fromMQTT(b.Addr, "in/old")
+	l.forward(mqttAt(b.Addr)+", "+mqtt5, mqttAt(b.Addr), "topic: in/+", "topic: out").connect()
+	l.stop()
+	l.send(3)
+	check(t, os.RemoveAll(filepath.Dir(l.stateFile())))
+	check(t, os.MkdirAll(l.stateFile(), 0o700))
+	l.watchMQTT(b.Addr, "out")
+	l.forward(mqttAt(b.Addr)+", "+mqtt5, mqttAt(b.Addr), "topic: in/new", "topic: out", "in_flight: 4").connect()
+	until(t, "health reports the loss", func() bool { return strings.Contains(l.Status().Loss, "lost unconfirmed messages") })
+	l.fromMQTT(b.Addr, "in/new")
+	l.send(20)
+	until(t, "the route is not blocked", func() bool { return len(l.arrivals()) == 20 })
 }

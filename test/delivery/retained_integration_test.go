@@ -91,6 +91,34 @@ func TestIntegrationRestoreSkipsSupersededValuesAndSurvivesARestart(t *testing.T
 	}
 }
 
+func TestIntegrationResumedSourceRestoresWhatItsBrokerDidNotQueue(t *testing.T) {
+	t.Parallel()
+	for name, losesState := range map[string]bool{"update at QoS 0": false, "edit without state": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, b, l := mosquitto(t), mosquitto(t), newLedger(t)
+			publisher, prefix := testmosquitto.Dial(t, a.Addr), "out"
+			forwards := func(value string) {
+				l.forward(mqttAt(a.Addr), mqttAt(b.Addr), `topic: "state/+"`, `topic: "`+prefix+`/{1}"`)
+				until(t, "the target retains "+value, func() bool { return retainedAt(t, b.Addr, prefix)[prefix+"/door"] == value })
+				l.restart(run.Options{})
+			}
+			set := func(value string) {
+				publisher.Send(&paho.Publish{Topic: "state/door", Retain: true, Payload: []byte(value)})
+				publisher.Publish("elsewhere", "") // its acknowledgement follows the update
+			}
+			set("closed")
+			forwards("closed")
+			set("open")
+			if losesState {
+				check(t, os.RemoveAll(filepath.Join(l.dir, "state")))
+				prefix = "moved"
+			}
+			forwards("open")
+		})
+	}
+}
+
 func TestIntegrationRestoreReportsTheTargetsOwnTopics(t *testing.T) {
 	t.Parallel()
 	a, b, l := mosquitto(t), mosquitto(t), newLedger(t)

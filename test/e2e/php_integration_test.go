@@ -95,7 +95,7 @@ func (s *phpSite) wantExposure(args ...string) string {
 	s.t.Helper()
 	out, err := s.try(nil, args...)
 	out += fmt.Sprint(err)
-	for _, name := range append([]string{"/data/.htaccess"}, privateFiles...) {
+	for _, name := range []string{"/data/.htaccess", "/data/app.sqlite", "/tmp/logs/app.log"} { // nodes send no copy of a script
 		if err == nil || !strings.Contains(out, name) {
 			s.t.Fatalf("gdn %s does not fail for %s:\n%s", args, name, out)
 		}

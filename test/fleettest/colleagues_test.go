@@ -98,7 +98,6 @@ func TestOperatorIsAskedAboutColleaguesEditsBesideTheirOwn(t *testing.T) {
 		w.ann.succeeds("record set example.com idea TXT 1")
 		w.succeeds("record set example.com own TXT 1")
 		w.declines("apply", "ann@example.com")
-		w.isRefused("apply", "ann@example.com", "--expect")
 
 		// The answer must not make a direct apply wait for the nodes.
 		w.Nodes[0].Crash()

@@ -33,6 +33,7 @@ func TestListsShowHealthApartFromPublication(t *testing.T) {
 		f, ctx := startFleet(t, 1), t.Context()
 		workspace, err := f.API.CreateWorkspace(ctx, client.NewWorkspace{Name: "Shop", Plan: "standard"})
 		f.Must(workspace, err)
+		f.succeeds("origin-grant add 127.0.0.0/8 Shop Acme")
 		f.Must(f.API.CreateUser(ctx, client.NewUser{Email: "editor@shop.example"}))
 		f.Must(nil, f.API.SetMembership(ctx, "editor@shop.example", client.Membership{Workspace: workspace.ID, Role: "editor"}))
 		token, err := f.API.CreateToken(ctx, client.NewToken{Name: "shop", User: "editor@shop.example", Workspace: workspace.ID})

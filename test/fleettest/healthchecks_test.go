@@ -49,7 +49,7 @@ func TestNodesLearnOwnersAndReportOverdueChecks(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		await("guardyn_edge_health_checks_overdue 4", true)
-		await("guardyn_edge_managed_records_total 3", true) // two owners, and the rule for directories
+		await("guardyn_edge_managed_records_total 5", true) // two owners, the grants, and the rules for ranges and directories
 
 		pool.Health = nil
 		f.putPool(zones[0], "hung", pool)

@@ -7,10 +7,16 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/guardyn-edge/guardyn/cmd/gdn/host/edgehost"
 	"github.com/guardyn-edge/guardyn/protocol/httpapi"
 	"github.com/guardyn-edge/guardyn/test/fleettest/rig"
 )
+
+func startFleetWithHTTPS(t *testing.T) fleet {
+	return startKeyedFleet(t, 1, rig.WithNodes(func(c *edgehost.EdgeConfig) { c.HTTPSAddr = ":443" }))
+}
 
 func (f fleet) wantHTTPSOnly(want map[string]bool) {
 	f.t.Helper()
@@ -45,7 +51,7 @@ func TestSiteAddIsHTTPSOnlyUnlessItSaysOtherwise(t *testing.T) {
 	for _, publish := range []string{"", " --now"} {
 		t.Run("flags"+publish, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
-				f := startKeyedFleet(t, 1)
+				f := startFleetWithHTTPS(t)
 				origin := f.Origin("page")
 				f.Edit("proxied A 192.0.2.1 ; proxied")
 				f.Publish()
@@ -73,9 +79,18 @@ func TestSiteAddIsHTTPSOnlyUnlessItSaysOtherwise(t *testing.T) {
 	}
 }
 
-func TestAPIKeepsAnOmittedHTTPSOnly(t *testing.T) {
+func TestNewSiteDoesNotRedirectToAMissingListener(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startKeyedFleet(t, 1)
+		elapse(5 * time.Second)
+		f.intends("site add bare.example.com --origin " + f.Origin("page"))
+		f.wantHTTPSOnly(map[string]bool{"bare": false})
+	})
+}
+
+func TestAPIKeepsAnOmittedHTTPSOnly(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleetWithHTTPS(t)
 		origins := `"origins":["http://` + f.Origin("page") + `"]`
 		f.Edit("v TXT 1")
 		f.Publish()
@@ -103,7 +118,7 @@ func TestFileKeepsAnOmittedHTTPSOnly(t *testing.T) {
 	for _, flags := range [][]string{nil, {"--now"}} {
 		t.Run(fmt.Sprint(flags), func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
-				r := repository{fleet: startKeyedFleet(t, 1), dir: t.TempDir()}
+				r := repository{fleet: startFleetWithHTTPS(t), dir: t.TempDir()}
 				origin := "http://" + r.Origin("page")
 				write := func(sites string) { r.write(rig.Zone, "sites: {"+strings.ReplaceAll(sites, "URL", origin)+"}\n") }
 				write("old: {origins: URL, https_only: false}, strict: {origins: URL, https_only: true}")

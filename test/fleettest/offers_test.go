@@ -162,6 +162,7 @@ func (o *office) requireReview() {
 func (o *office) tenantOnSameOrigin() fleet {
 	o.succeeds("workspace create Shop")
 	o.succeeds("workspace admin-publish Shop on")
+	o.succeeds("origin-grant add private Shop")
 	tenant, _ := (&pipeline{f: o.fleet, zone: "Shop"}).asUser("sam@shop.example", "admin", nil)
 	tenant.succeeds("zone create shop.example")
 	o.succeeds("apply --safe --zone shop.example")

@@ -33,9 +33,8 @@ func TestNewWorkspaceNeedsAGrantForAPrivateOrigin(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		operator, beta, origin := startWithNewTenant(t)
 		operator.matches("origin-grant list", "private +Acme", "!Beta")
-		address, _, _ := strings.Cut(origin, ":")
 		add := "site add www.beta.example --no-tls --now --origin http://" + origin
-		beta.isRefused(add, "not granted to the workspace", "origin-grant add "+address)
+		beta.isRefused(add, "not granted to the workspace", "origin-grant add private")
 
 		// The first workspace keeps its origins, and can deploy to new ones.
 		elapse(5 * time.Second)
@@ -60,6 +59,17 @@ func TestNewWorkspaceNeedsAGrantForAPrivateOrigin(t *testing.T) {
 		operator.Nodes[0].Start()
 		operator.strangerGets(copyURL, http.StatusBadGateway)
 		operator.strangerGets("http://open.example.com/", http.StatusOK)
+	})
+}
+
+func TestNewZoneIsTestedBesideANewTenant(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		operator, _, origin := startWithNewTenant(t)
+		service := operator.Serve(":0", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
+		elapse(5 * time.Second)
+		add := "site add www.new.example --no-tls --now --origin http://" + origin + " --forward-auth http://" + service
+		operator.matches(add+" --dry-run", "a stranger gets 401")
+		operator.matches(add, "a stranger gets 401")
 	})
 }
 

@@ -39,15 +39,6 @@ func applyBy(author draftAuthor, actions ...string) func(*verdictFleet) verdictE
 	}
 }
 
-// afterOwnEdit adds an edit that the publisher of a row has saved.
-func afterOwnEdit(setUp func(*verdictFleet) verdictEdit) func(*verdictFleet) verdictEdit {
-	return func(v *verdictFleet) verdictEdit {
-		e := setUp(v)
-		v.succeeds(addIdea)
-		return e
-	}
-}
-
 func discardOf(author draftAuthor) func(*verdictFleet) verdictEdit {
 	return func(v *verdictFleet) verdictEdit {
 		author(v).succeeds("record add example.com idea TXT 1")
@@ -157,8 +148,6 @@ var _ = verdictRows(
 	verdictRow{name: "pipeline applies its own site", setUp: applyBy(nil, "edit", "publish")},
 	verdictRow{name: "publishing token applies a colleague's site", setUp: applyBy(anotherUser, "publish")},
 	verdictRow{name: "operator applies a colleague's site", setUp: applyBy(anotherUser)},
-	verdictRow{name: "operator applies an edit beside a colleague's site", effect: "colleague_edits", setUp: afterOwnEdit(applyBy(anotherUser))},
-	verdictRow{name: "operator applies an edit beside a site of their other token", setUp: afterOwnEdit(applyBy(theCaller))},
 
 	verdictRow{name: "discard of a colleague's draft", effect: "draft_lost", setUp: discardOf(anotherUser)},
 	verdictRow{name: "discard of another token's draft", effect: "draft_lost", setUp: discardOf(anotherToken)},

@@ -69,10 +69,11 @@ func passwordOnWiki(prefix string, status int) func(*verdictFleet) verdictEdit {
 	}
 }
 
-func responseAt(path string, status int) func(*verdictFleet) verdictEdit {
+// responseAt sets a fixed response. A path below it then gets the status below.
+func responseAt(path string, status, below int) func(*verdictFleet) verdictEdit {
 	return func(v *verdictFleet) verdictEdit {
 		attributes := fmt.Sprintf("responses = { %q = { status = %d, body = \"no\" } }", path, status)
-		return v.newHR(path+"/users", http.StatusOK, fmt.Sprintf("--path %s --respond no --status %d", path, status), attributes)
+		return v.newHR(path+"/users", below, fmt.Sprintf("--path %s --respond no --status %d", path, status), attributes)
 	}
 }
 
@@ -198,9 +199,9 @@ var _ = verdictRows(
 		return v.newHR("/a", http.StatusOK, "--path /a,/b --body-limit 1MiB", `paths = { "/a,/b" = { body_limit = "1MiB" } }`)
 	}},
 
-	verdictRow{name: "a refusal of a directory", effect: "exact_path_refusal", setUp: responseAt("/admin", http.StatusForbidden)},
-	verdictRow{name: "a refusal of a file", setUp: responseAt("/xmlrpc.php", http.StatusForbidden)},
-	verdictRow{name: "a page that is gone", setUp: responseAt("/offers", http.StatusGone)},
+	verdictRow{name: "a refusal of a directory", effect: "exact_path_refusal", setUp: responseAt("/admin", http.StatusForbidden, http.StatusOK)},
+	verdictRow{name: "a refusal of a file", setUp: responseAt("/xmlrpc.php", http.StatusForbidden, http.StatusForbidden)},
+	verdictRow{name: "a page that is gone", setUp: responseAt("/offers", http.StatusGone, http.StatusOK)},
 
 	verdictRow{name: "a variable of nginx", effect: "literal_variable", setUp: requestHeader("$remote_addr")},
 	verdictRow{name: "a variable of nginx on a live site", effect: "literal_variable", setUp: func(*verdictFleet) verdictEdit {

@@ -23,6 +23,8 @@ type Options struct {
 	// OldNodes means that a node lacks site options. A new site then gets no default that needs them,
 	// and localhost becomes 127.0.0.1.
 	OldNodes bool
+	// NoHTTPS means that no node listens for HTTPS. A new site is then not HTTPS-only by default.
+	NoHTTPS bool
 	// ValidWildcards holds the zone's wildcard TLS hosts that have a valid certificate. The names that
 	// they cover get no certificate of their own by default, because CAs limit how many a domain gets.
 	ValidWildcards map[zone.Name]bool
@@ -174,7 +176,7 @@ func (w *writer) setDefaults(b *zone.LoadBalancer, c Config) {
 	default:
 		b.NoCache, b.Buffer = true, true
 		if c.DefaultHTTPS {
-			b.HTTPSOnly = c.TLS != TLSNone
+			b.HTTPSOnly = c.TLS != TLSNone && !w.NoHTTPS
 		}
 	}
 }

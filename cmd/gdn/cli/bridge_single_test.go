@@ -66,7 +66,7 @@ func TestSingleBridgeRefusesAHarmfulChange(t *testing.T) {
 	t.Parallel()
 	for cause, tt := range map[string]struct{ old, next, id string }{
 		"excludes all 20 messages":          {"id: r,", `id: r, filter: "topic.endsWith('tmp')",`, "excluded:r"},
-		"makes 20 of 20 messages fail":      {"id: r,", `id: r, filter: "payload.celsius > 0.0",`, ""},
+		"makes 20 of 20 messages fail":      {"id: r,", `id: r, filter: "payload.celsius > 0.0",`, "failing:r"},
 		"matches none of its recent topics": {"plant/#", "plnat/#", "silent:r"},
 	} {
 		t.Run(cause, func(t *testing.T) {
@@ -74,7 +74,7 @@ func TestSingleBridgeRefusesAHarmfulChange(t *testing.T) {
 			b := startSingleBridge(t, "")
 			out, code := b.gdn("bridge", "put", b.write(b.source+".next", tt.old, tt.next))
 			_, command, offered := strings.Cut(out, "gdn bridge put")
-			if code != 1 || !strings.Contains(out, cause) || offered != (tt.id != "") {
+			if code != 1 || !strings.Contains(out, cause) || !offered {
 				t.Fatalf("exit status %d: %s", code, out)
 			}
 
@@ -84,9 +84,6 @@ func TestSingleBridgeRefusesAHarmfulChange(t *testing.T) {
 				return strings.Contains(out, cause)
 			})
 			b.forwards(5)
-			if !offered {
-				return
-			}
 			if !strings.Contains(out, "gdn bridge put FILE --accept="+tt.id) {
 				t.Errorf("health lacks the command: %s", out)
 			}

@@ -170,6 +170,7 @@ func TestTokensThatCannotRead(t *testing.T) {
 func TestOperatorReadsTheAuditLogWithoutTheAdminRole(t *testing.T) {
 	p := newPlane(t)
 	must(p.client.UpdateUser(t.Context(), "viewer@example.com", client.UserPatch{Operator: new(true)}))
+	p.tokens["viewer"] = must(p.client.CreateToken(t.Context(), client.NewToken{Name: "own", User: "viewer@example.com"})).Secret
 	token := must(p.client.CreateToken(t.Context(), client.NewToken{Name: "laptop", User: "editor@example.com"}))
 	check(p.client.RevokeToken(t.Context(), token.ID))
 	page := p.signIn("viewer").get("/audit")

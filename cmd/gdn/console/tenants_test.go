@@ -238,6 +238,7 @@ func TestSharedOriginIsLeftToAnOperator(t *testing.T) {
 	p.addObjects()
 	tenant := p.addTenant("Riverside", "river.example")
 	p.apply()
+	must(p.client.GrantOrigins(ctx, client.NewOriginGrant{Range: "private", Workspaces: []string{"Riverside"}}))
 	must(p.client.PutAdminPublish(ctx, "Riverside", client.AdminPublish{Enabled: true}))
 	must(tenant.PutSite(ctx, "www.river.example", client.SiteConfig{Origins: []string{"127.0.0.1:1"}, TLS: "none"}, client.SiteWriteOptions{}))
 	p.signIn("Riverside").get("/review").want(200, "only an operator can publish the zone", "Nothing to publish", "!Northwind")

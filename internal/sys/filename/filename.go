@@ -61,14 +61,14 @@ func IsPHP(name string) bool {
 }
 
 // backupWords are what editors and people append to the name of a copy, besides numbers and signs.
-var backupWords = [...]string{"bak", "backup", "old", "orig", "save", "swp"}
+var backupWords = [...]string{"bak", "backup", "copy", "gz", "old", "orig", "save", "swp"}
 
 // IsPHPSource is like IsPHP, but includes copies such as config.php.bak and config.php~. A page or an
 // archive such as function.php.html or tool.php.zip is no copy.
 func IsPHPSource(name string) bool {
 	name = strings.ToLower(name)
 	for !IsPHP(name) {
-		original := strings.TrimRight(name, "0123456789.~#_-")
+		original := strings.TrimRight(name, "0123456789.~#_- ")
 		for _, word := range backupWords {
 			original = strings.TrimSuffix(original, word)
 		}

@@ -59,7 +59,7 @@ cannot judge the change, unless you pass --safe=false. For a workspace's admin w
 publish, every apply is safe and selects only the zones of that workspace.
 
 With --zone or --workspace, all other zones stay as they are published. The command names the
-colleagues whose edits it publishes. Publishing those with your own needs consent, or --expect.
+colleagues whose edits it publishes. A scoped token that may edit needs consent to those, or --expect.
 
 A problem in a selected zone fails the apply. With --hold-broken, valid zones are published and each
 invalid zone keeps its published content, or is omitted if it has none. The plan lists every held
@@ -185,6 +185,9 @@ func (a *Publisher) apply(ctx context.Context, c *client.Client, f ApplyFlags) (
 		if a.JSON {
 			return cmp.Or(a.PrintJSON(plan), err)
 		}
+		return err
+	}
+	if err := a.confirmColleagues(ctx, plan, f); err != nil {
 		return err
 	}
 	if len(f.accept) > 0 {

@@ -2,6 +2,7 @@ package publishcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -45,6 +46,28 @@ func (a *Publisher) noteColleagues(p *client.Plan) {
 	if more := zones - MaxEditLines; more > 0 {
 		a.Notef("note: others have also edited %s; gdn plan -v names them\n", cmdutil.Count(more, "more zone"))
 	}
+}
+
+// confirmColleagues asks a person who is about to publish their own edits whether they mean those of other
+// users too. The control plane only names those, because an operator's script must be able to publish them.
+func (a *Publisher) confirmColleagues(ctx context.Context, p *client.Plan, f ApplyFlags) error {
+	hasConsented := f.AcceptDisruption || f.ExpectedContentHash != "" || len(f.accept) > 0
+	if hasConsented || a.JSON || !a.Interactive() || needsSecondPerson(p) {
+		return nil
+	}
+	var hasOwn, hasOthers bool
+	for _, z := range p.Zones {
+		for _, editor := range z.EditedBy {
+			isOther := slices.Contains(z.Colleagues, editor)
+			hasOwn = hasOwn || !isOther
+			hasOthers = hasOthers || isOther
+		}
+	}
+	if !hasOwn || !hasOthers || a.Prompter(ctx)("Publish your colleagues' edits too?") {
+		return nil
+	}
+	return cmdutil.Hint(errors.New("the plan has edits of colleagues; nothing was published"),
+		"to publish only your edit, repeat the command that made it with --now")
 }
 
 func isColleaguesEdit(e client.ImpactEffect) bool { return e.Code == evidence.CodeColleagueEdits }

@@ -52,14 +52,13 @@ func (a *Publisher) consent(ctx context.Context, c *client.Client, plan *client.
 	case disruptive && !f.AcceptDisruption:
 		return cmdutil.Hint(errors.New("this plan can interrupt traffic; nothing was published"), "%s", a.disruptiveHint(plan, needed))
 	}
-	// With blanket consent, the control plane decides whether that covers the edits of colleagues.
-	ofColleagues := slices.DeleteFunc(needed, func(e client.ImpactEffect) bool { return f.AcceptDisruption || !isColleaguesEdit(e) })
-	if _, err := a.consentTo(ctx, "apply", ofColleagues, nil); err != nil {
+	// No flag for blanket consent covers the edits of colleagues.
+	ofColleagues := slices.DeleteFunc(needed, func(e client.ImpactEffect) bool { return !isColleaguesEdit(e) })
+	if f.accept, err = a.consentTo(ctx, "apply", ofColleagues, f.accept); err != nil {
 		return err
 	}
-	// The user has reviewed this plan. Sending their answer as --accept would choose the safe path for them.
-	if len(ofColleagues) > 0 {
-		f.ExpectedContentHash = plan.PlanHash
+	if len(f.accept) > 0 {
+		f.takeSafePath()
 	}
 	a.noteOverrides(plan, f)
 	return nil

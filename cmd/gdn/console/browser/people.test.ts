@@ -1,7 +1,7 @@
 // A team's first day, in the console alone. Each step continues from the previous one.
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { fleet, origin, resolves, step, until, visit } from "./fleet.js";
+import { api, fleet, origin, resolves, step, until, visit } from "./fleet.js";
 import { assertNoFaults, browser, User } from "./user.js";
 
 const [operator, tenant, colleague, phone] = [await User.create(), await User.create(), await User.create(), await User.create()];
@@ -33,6 +33,7 @@ async function addWorkspace(name: string, admin: string) {
   await operator.click("Create workspace");
   await operator.field("Admins can publish").check();
   await operator.click("Save workspace");
+  await api("POST", "/origin-grants", { range: "private", workspaces: [name] }); // the origins are on loopback
   await operator.fill({ "Email address": admin });
   await operator.inspect("workspace-people");
   await operator.click("Add person");

@@ -20,8 +20,6 @@ type originGrants struct {
 	marked bool
 	// needsGrant is the rule as received. See applyRule.
 	needsGrant bool
-	// confines means that a range rule has been received which needs the marker.
-	confines bool
 }
 
 // boot closes the gate if the node may lack grants. Call it before the journal is loaded. It writes
@@ -56,16 +54,7 @@ func (g *originGrants) put(value map[string]string) {
 func (g *originGrants) confine(workspace string, isConfined bool) {
 	origingrant.SetConfined(g.Gate, workspace, isConfined)
 	if isConfined {
-		g.confines = true
 		g.mark()
-	}
-}
-
-// loaded is called when the stored records are intact. A range rule among them accounts for the marker, so
-// the node need not wait for a record of grants that may not exist.
-func (g *originGrants) loaded() {
-	if g.confines && g.Awaiting() {
-		g.Set(nil)
 	}
 }
 

@@ -56,9 +56,6 @@ func (m *managedState) boot() {
 	m.grants.boot()
 	m.Boot()
 	m.grants.applyRule()
-	if m.Status().Settled {
-		m.grants.loaded()
-	}
 	m.dns.boot()
 	m.booted = true
 }
@@ -84,7 +81,7 @@ func (m *managedState) prepare(ctx context.Context) {
 	absent := m.Absent(ctx)
 	switch {
 	case !m.grants.Awaiting():
-	case absent(managed.KindOriginGrants) && absent(managed.KindRangeRule):
+	case absent(managed.KindOriginGrants):
 		m.grants.current()
 	default:
 		m.grants.mark()
