@@ -130,7 +130,9 @@ func (m manager) view(c Credential) (Credential, bool) {
 	actsElsewhere := c.Operator || len(inReach) < len(c.Workspaces)
 	followsToken := c.Kind == KindToken || c.Via == ViaToken
 	isOperatorsToken := c.Kind == KindToken && c.Operator
-	c.CanEnd = endable && !isOperatorsToken && (followsToken || (m.Role == model.RoleAdmin && !actsElsewhere))
+	managesAll := m.Role == model.RoleAdmin && !actsElsewhere
+	mayEnd := followsToken || managesAll
+	c.CanEnd = endable && !isOperatorsToken && mayEnd
 	if actsElsewhere && !followsToken { // its details may come from another workspace
 		c.Issuer, c.Address = "", ""
 	}

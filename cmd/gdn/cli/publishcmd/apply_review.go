@@ -52,7 +52,8 @@ func (a *Publisher) noteColleagues(p *client.Plan) {
 // users too. The control plane only names those, because an operator's script must be able to publish them.
 func (a *Publisher) confirmColleagues(ctx context.Context, p *client.Plan, f ApplyFlags) error {
 	hasConsented := f.AcceptDisruption || f.ExpectedContentHash != "" || len(f.accept) > 0
-	if hasConsented || a.JSON || !a.Interactive() || needsSecondPerson(p) {
+	canAsk := a.Interactive() && !a.JSON
+	if hasConsented || !canAsk || needsSecondPerson(p) {
 		return nil
 	}
 	var hasOwn, hasOthers bool
