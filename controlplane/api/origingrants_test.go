@@ -114,8 +114,9 @@ func TestSharedPrivateOriginNeedsAnOperator(t *testing.T) {
 func TestAdvisedGrantOpensNoOriginOfAnotherWorkspace(t *testing.T) {
 	p := newPrivatePlane(t)
 	p.expect("stranger", `POST /v1/zones {"name":"example.net"}`, 201)
-	p.expect("editor", putOrigin("example.com", "10.0.0.5:80"), 200)
 	p.publish("first")
+	p.expect("editor", putOrigin("example.com", "10.0.0.5:80"), 200)
+	p.publish("second")
 	for address, subject := range map[string]string{"10.0.0.5:81": "private", "10.0.0.6:80": "10.0.0.6"} {
 		p.expect("stranger", putOrigin("example.net", address), 200)
 		p.expect("stranger", "GET /v1/zones/example.net/status", 200, "origin-grant add "+subject+" ")
