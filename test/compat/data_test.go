@@ -138,7 +138,7 @@ func checkFleet(g gdn, r release, database string, from provenance) {
 	check(t, contains("plan", before, object{"changes": 0.0}))
 	g.run("export -o exported")
 	const file = "example.com.yaml"
-	got, want := readFile(t, g.dir, "exported/"+file), withoutPauses(readFile(t, g.dir, "zones/"+file))
+	got, want := readFile(t, g.dir, "exported/"+file), readFile(t, g.dir, "zones/"+file)
 	if got != want {
 		t.Errorf("export:\n%s\nwant:\n%s", got, want)
 	}
@@ -196,14 +196,9 @@ func checkTenants(g gdn, r release, n node) {
 	n.expectDNS(t, "child.example.com", dns.TypeTXT, `"first"`)
 
 	g.run("export example.com --version 1 -o version1")
-	if got, want := readFile(t, g.dir, "version1/example.com.yaml"), withoutPauses(readFile(t, g.dir, "zones1/example.com.yaml")); got != want {
+	if got, want := readFile(t, g.dir, "version1/example.com.yaml"), readFile(t, g.dir, "zones1/example.com.yaml"); got != want {
 		t.Errorf("export of version 1:\n%s\nwant:\n%s", got, want)
 	}
-}
-
-// withoutPauses removes the key that earlier releases exported.
-func withoutPauses(file string) string {
-	return strings.ReplaceAll(file, "    maintenance: true\n", "")
 }
 
 func TestReleasedSQLite(t *testing.T) {

@@ -80,7 +80,7 @@ func TestStandaloneLifecycle(t *testing.T) {
 	other.standalone(nil)
 	other.awaitLog("--context NAME")
 	other.stop()
-	m.gdn("node", "rm", "local")
+	m.fails("drain it", nil, "node", "rm", "local")
 	m.stop()
 
 	m.fails("GUARDYN_CONTROL_URL", nil, m.standaloneArgs("--control-url", "control.example.com")...)
@@ -99,7 +99,7 @@ func TestStandaloneLifecycle(t *testing.T) {
 		t.Errorf("group access was not revoked: %v, %v", info, err)
 	}
 
-	// The node registers again, and passes a trial without DNS.
+	// The node passes a trial without DNS.
 	m.standalone(nil, "--allow-origins", "127.0.0.1")
 	m.publish(origin)
 	if _, err := m.restart([]string{"GUARDYN_ACCESS_LOG=" + m.home}); err == nil {
