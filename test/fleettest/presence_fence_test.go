@@ -85,6 +85,7 @@ func TestOutdatedNodeAsksForNoTraffic(t *testing.T) {
 		f := startAdvertised(t)
 		stale := f.Nodes[0]
 		repair := f.damageVersions(stale)
+		elapse(time.Second)
 		f.publishRecord()
 		f.wantUndisturbed(25 * time.Second)
 		elapse(15 * time.Second)
@@ -163,6 +164,7 @@ func TestFaultsOfThePlatformFenceNoNode(t *testing.T) {
 		"most nodes cannot install a version": func(f *advertised) {
 			f.damageVersions(f.Nodes[0])
 			f.damageVersions(f.Nodes[1])
+			elapse(time.Second)
 			f.publishRecord()
 			f.wantUndisturbed(time.Minute)
 			wantText(f.t, f.lastChange().State, client.ChangePublished)

@@ -33,7 +33,6 @@ func (f fleet) damageVersions(n *rig.Node) (repair func()) {
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))
 	})
-	elapse(time.Second)
 	return func() { n.Reconfigure(func(c *edgehost.EdgeConfig) { c.APIURL = f.URL }) }
 }
 
