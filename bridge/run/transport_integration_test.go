@@ -58,9 +58,10 @@ func TestIntegrationTransports(t *testing.T) {
 	}
 	b := testmosquitto.Start(t, lines...)
 	out := testmosquitto.Dial(t, b.Addr, "out/#")
+	// A durable session would pass the unacknowledged message of one transport to the next.
 	document := func(scheme, version, credentials, ca string) string {
 		return fmt.Sprintf(`sessions:
-  - {id: s, kind: mqtt, url: "%s://127.0.0.1:%s", protocol: %q, credentials: "file:%s"%s}
+  - {id: s, kind: mqtt, url: "%s://127.0.0.1:%s", protocol: %q, credentials: "file:%s"%s, clean_start: true}
 routes:
   - {id: r, from: {session: s, topic: in/+}, to: {session: s, topic: "out/{1}"}}
 `, scheme, ports[scheme], version, credentials, ca)
