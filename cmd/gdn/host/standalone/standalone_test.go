@@ -1,8 +1,8 @@
 package standalone
 
 import (
-	"errors"
 	"context"
+	"errors"
 	"log/slog"
 	"net/netip"
 	"os"
@@ -13,10 +13,10 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/host/restart"
+	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/controlplane/store"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
-	"github.com/guardyn-edge/guardyn/controlplane/model"
 )
 
 func TestStartWarnsAboutRevokedOperatorToken(t *testing.T) {
