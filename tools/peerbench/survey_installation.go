@@ -82,13 +82,17 @@ func (in *installation) write(name, text string) error {
 
 func (in *installation) addPortsAndListings() error {
 	var sites strings.Builder
-	for i := range in.shape["ports"] {
+	ports := map[string]bool{} // the kernel can offer a port again until the node listens on it
+	for len(ports) < in.shape["ports"] {
 		addr, err := freeAddr()
 		if err != nil {
 			return err
 		}
 		_, port, _ := net.SplitHostPort(addr)
-		fmt.Fprintf(&sites, "  port%d: {tls: none, ports: {%q: {origins: ['tcp://%s'], allow_from: [127.0.0.1]}}}\n", i, port, in.portOrigin)
+		ports[port] = true
+	}
+	for port := range ports {
+		fmt.Fprintf(&sites, "  port%s: {tls: none, ports: {%[1]q: {origins: ['tcp://%s'], allow_from: [127.0.0.1]}}}\n", port, in.portOrigin)
 	}
 	for i := range in.shape["listings"] {
 		fmt.Fprintf(&sites, "  files%d: {tls: none, listing: true, files: %q}\n", i, in.filesDir("listed"))

@@ -123,8 +123,11 @@ func (in *installation) serverRows(name string, server **process, launch func() 
 
 func (in *installation) edits() []operation {
 	const addRecord, addSite = "record add ZONE d# A 192.0.2.1", "site add %s.ZONE --origin ORIGIN --no-tls --now"
+	rules := "rules:\n" + in.rules(0)
 	addRule := func() error {
-		return in.write("rules.yaml", "rules:\n"+in.rules(0)+in.expand("    - {expression: 'http.path == \"/new#\"', action: block}\n"))
+		// The rules of earlier rounds stay, because removing a block needs consent.
+		rules += in.expand("    - {expression: 'http.path == \"/new#\"', action: block}\n")
+		return in.write("rules.yaml", rules)
 	}
 	addItem := func() error {
 		return in.write("list.txt", strings.Join(in.items(), "\n")+fmt.Sprintf("\n198.51.100.%d\n", in.next()%256))
