@@ -163,3 +163,7 @@ func usable(c jetstream.ConsumerConfig) error {
 func redeliveryDelays(info *jetstream.ConsumerInfo) []time.Duration {
 	return append([]time.Duration{info.Config.AckWait}, info.Config.BackOff...)
 }
+
+func isReplicated(info *jetstream.ConsumerInfo) bool {
+	return info.Cluster != nil && len(info.Cluster.Replicas) > 0
+}

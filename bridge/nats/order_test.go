@@ -332,3 +332,32 @@ func TestOrderWhenTheConsumersReportLags(t *testing.T) {
 		t.Errorf("they came as %v", got)
 	}
 }
+
+// The server has not noticed that an idle session lost its connection, so it still has that pull request.
+func TestOrderAfterAHalfOpenConnection(t *testing.T) {
+	w := newWorld(t)
+	p := testmosquitto.NewProxy(t, strings.TrimPrefix(w.url(), "nats://"))
+	s := w.through(p)
+	s.SetAckWait(4 * time.Second) // a request lasts half as long
+	var b box
+	s.Subscribe("r", subscription(t, 10), func(d *session.Delivery) { b.take(d); d.Settle() })
+	w.run(s)
+	c, err := w.js.Consumer(t.Context(), "IN", "gdn-test-r_1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	testwait.Until(t, "the session has a pull request", func() bool {
+		info, err := c.Info(t.Context())
+		return err == nil && info.NumWaiting == 1
+	})
+	p.Abandon()
+	testwait.Until(t, "the session has reconnected", func() bool {
+		status := s.Status()
+		return status.Connects == 2 && status.Converged
+	})
+	want := w.fill(5)
+	testwait.Until(t, "all messages arrive", func() bool { return len(b.firsts()) == len(want) })
+	if got := b.firsts(); !slices.Equal(got, want) {
+		t.Errorf("the messages arrived as %v", got)
+	}
+}

@@ -51,7 +51,7 @@ func pullLimitsOf(info *jetstream.ConsumerInfo) pullLimits {
 		expires:   min(cmp.Or(info.Config.MaxRequestExpires, pullExpires), pullExpires, beforeRedelivery),
 		heartbeat: pullHeartbeat,
 	}
-	if info.Cluster != nil && len(info.Cluster.Replicas) > 0 {
+	if isReplicated(info) {
 		l.heartbeat = replicatedHeartbeat
 	}
 	l.heartbeat = min(l.heartbeat, beforeRedelivery/2)

@@ -18,18 +18,22 @@ const (
 	maxHold = time.Minute
 	// maxRedeliveryRange limits the range of stream sequence numbers that redeliver requests.
 	maxRedeliveryRange = 1 << 14
+	// serverLevelKey is consumer metadata that servers add from NATS 2.11 on.
+	serverLevelKey = "_nats.level"
 )
 
 // recoverLost handles messages that the server counts as pending although this session does not
 // hold them. Either they or their acknowledgements were lost. Until the server redelivers them,
-// they occupy the consumer's window and newer messages overtake them.
+// they occupy the consumer's window and newer messages overtake them. It also waits for the end of a
+// pull request that a lost connection has left.
 func (s *Session) recoverLost(ctx context.Context, on *connection, c *consumer, info *jetstream.ConsumerInfo) error {
 	margin := max(info.Config.AckWait/8, time.Second) // the server's timer can run late
 	due := time.After(min(info.Config.AckWait+margin, maxHold))
-	for info.NumAckPending > s.unsettled(c) {
+	for info.NumAckPending > s.unsettled(c) || c.hasStaleRequest(info) {
 		// A pull request left by the previous connection would take the redeliveries.
 		mayRequest := s.inRedeliveryRange(info) && info.NumWaiting == 0
-		if mayRequest && s.redeliver(ctx, on, c, info) && coversAllDeliveries(ctx, on, info) {
+		requested := mayRequest && s.redeliver(ctx, on, c, info)
+		if requested && s.awaitQuorum(ctx, on, c, info) && coversAllDeliveries(ctx, on, info) {
 			return nil
 		}
 		select {
@@ -45,6 +49,13 @@ func (s *Session) recoverLost(ctx context.Context, on *connection, c *consumer, 
 		}
 	}
 	return nil
+}
+
+// hasStaleRequest reports whether the server still serves a pull request of a connection that only the
+// client knows to be lost. That request would take every other new message. A consumer that the route
+// names may have other readers, whose requests never end.
+func (c *consumer) hasStaleRequest(info *jetstream.ConsumerInfo) bool {
+	return c.sub.Consumer == "" && info.NumWaiting > 0
 }
 
 // coversAllDeliveries reports whether info still names the consumer's last delivery. A replicated
@@ -83,6 +94,13 @@ func replyPrefix(reply string) string {
 	return ""
 }
 
+// ackSubjectPrefix returns the consumer's replyPrefix, in the format that its server has last used.
+func (s *Session) ackSubjectPrefix(c *consumer, info *jetstream.ConsumerInfo) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(replyPrefix(c.lastReply), ackPrefix+info.Stream+"."+info.Name)
+}
+
 // redeliver sends a NAK for each message above the acknowledgement floor that is not held. The
 // server ignores those that are not pending, so this cannot skip a message or repeat an
 // acknowledged one. It reports whether the server has processed them.
@@ -92,8 +110,8 @@ func (s *Session) redeliver(ctx context.Context, on *connection, c *consumer, in
 	for at := range c.open {
 		held[at.sequence] = true
 	}
-	prefix := cmp.Or(replyPrefix(c.lastReply), ackPrefix+info.Stream+"."+info.Name)
 	s.mu.Unlock()
+	prefix := s.ackSubjectPrefix(c, info)
 	reply := func(sequence uint64) string {
 		// The tokens are: deliveries, stream sequence, consumer sequence, time and messages left.
 		return fmt.Sprintf("%s.1.%d.%d.0.0", prefix, sequence, info.Delivered.Consumer)
@@ -112,6 +130,25 @@ func (s *Session) redeliver(ctx context.Context, on *connection, c *consumer, in
 	// Pull requests have their own queue at the server, so wait until it has processed the NAKs.
 	_, err := request(ctx, func(ctx context.Context) (*nats.Msg, error) {
 		return on.nc.RequestWithContext(ctx, reply(info.Delivered.Stream+1), []byte(ackGoing))
+	})
+	return err == nil
+}
+
+// awaitQuorum waits until a replicated consumer has stored all that its leader has processed, and
+// reports whether it has. A pull request before that can break the order in two ways:
+//
+//   - Deliveries that are not stored yet are missing from the consumer's report, so they get no NAK.
+//   - The leader holds a message back until any record of it is stored. A delayed NAK is such a
+//     record, so a late one releases its message ahead of those that wait for their own.
+//
+// The leader confirms an acknowledgement only once it is stored, after all earlier records. No
+// message has the sequence 0, so this one changes nothing. Older servers may not confirm it.
+func (s *Session) awaitQuorum(ctx context.Context, on *connection, c *consumer, info *jetstream.ConsumerInfo) bool {
+	if !isReplicated(info) || info.Config.Metadata[serverLevelKey] == "" {
+		return true
+	}
+	_, err := request(ctx, func(ctx context.Context) (*nats.Msg, error) {
+		return on.nc.RequestWithContext(ctx, s.ackSubjectPrefix(c, info)+".1.0.0.0.0", []byte(ackDone))
 	})
 	return err == nil
 }
