@@ -186,7 +186,7 @@ func (r *syncRun) compareSaved(ctx context.Context, row model.ZoneRow, want *git
 		content.Records = slices.DeleteFunc(content.Records, func(saved model.RecordRow) bool { return want.Ignores(saved.Record) })
 	}
 	diff := gitops.Compare(have, want)
-	if err := r.compareBase(base, row, have, want, diff); err != nil {
+	if err := r.compareBase(base, row, have, want, diff, change.SyncSaves); err != nil {
 		return err
 	}
 	if diff == nil {

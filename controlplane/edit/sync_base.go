@@ -37,7 +37,7 @@ func (r *syncRun) baseOf(ctx context.Context, row model.ZoneRow, have, want *git
 
 // compareBase adds to the plan the direct edits that a file reverses. It also notes what the file makes of
 // the zone's base. diff is nil if have and want are equal.
-func (r *syncRun) compareBase(base change.SyncBase, row model.ZoneRow, have, want *gitops.Zone, diff *gitops.Diff) error {
+func (r *syncRun) compareBase(base change.SyncBase, row model.ZoneRow, have, want *gitops.Zone, diff *gitops.Diff, mode change.SyncMode) error {
 	if len(base) == 0 {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (r *syncRun) compareBase(base change.SyncBase, row model.ZoneRow, have, wan
 	if err != nil {
 		return err
 	}
-	effects, err := base.Reversals(current, next)
+	effects, err := base.Reversals(current, next, mode)
 	r.plan.Effects = append(r.plan.Effects, effects...)
 	return err
 }

@@ -107,7 +107,7 @@ func (r *liveRun) compare(ctx context.Context, row model.ZoneRow, want *gitops.Z
 	}
 	target := SyncTarget{Ref: change.ZoneRef{ID: row.ID, Name: row.Name, Workspace: r.p.Workspace}, Live: live, File: want}
 	diff := gitops.Compare(have, want)
-	if err := r.compareBase(base, row, have, want, diff); err != nil {
+	if err := r.compareBase(base, row, have, want, diff, change.SyncPublishes); err != nil {
 		return err
 	}
 	if diff != nil {
