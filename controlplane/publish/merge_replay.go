@@ -89,9 +89,9 @@ func (m *merger) replay(ctx context.Context, method *rollout.Method, mg *merged)
 
 // withEarlierConsent adds to effects the accepted harm that only an earlier attempt at c has predicted.
 //
-// Suppose that an undo ends the trial of a new password, which then starts again. The second replay comes
-// directly after the first trial, and can miss that strangers are refused. Without the prediction, the
-// second trial would revert the password for that.
+// Suppose that an undo ends the trial of a new password, which then starts again. A node that still serves
+// the first trial finds no difference in the second replay. Without the prediction that strangers are
+// refused, the second trial would revert the password for that.
 func withEarlierConsent(effects []evidence.ImpactEffect, c *change.Change) []evidence.ImpactEffect {
 	var earlier []evidence.ImpactEffect
 	for _, e := range c.Content.Effects {

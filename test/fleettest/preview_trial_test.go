@@ -80,33 +80,60 @@ func TestTrialDoesNotStopAColleaguesEdit(t *testing.T) {
 }
 
 func TestUndoIsNotBlamedForEndingAPasswordsTrial(t *testing.T) {
-	withSharedWiki(t, func(w sharedWiki) {
-		w.bob.succeeds("record add example.com note TXT mistake --now")
-		mistake := w.lastChange().ID
-		w.succeeds("cluster set rollout=coordinated confirm_window=2m soak=30s")
-		defer w.keepVisiting(wikiURL)()
-		protect := setWiki + passwordFlag(w.t)
-		trial := w.ann.enqueue(protect + w.ann.isRefused(protect+" --now", "--accept="))
-		w.awaitTrialOn(w.Nodes[0])
-		elapse(2 * time.Second)
-		w.bob.succeeds("undo " + mistake)
-		w.succeeds("change wait " + trial)
-		w.strangerGets(wikiURL, http.StatusUnauthorized)
-	})
+	// A late node replays the password's second attempt while it still serves the first, and finds no harm.
+	for name, lag := range map[string]time.Duration{"prompt node": 0, "late node": 3 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			withSharedWiki(t, func(w sharedWiki) {
+				var isLate atomic.Bool
+				w.behindProxy(func(*http.Request) {}, func(r *http.Request) {
+					isOfReplay := strings.HasPrefix(r.URL.Path, nodeproto.PreviewsPath) || strings.HasPrefix(r.URL.Path, nodeproto.EvidencePath)
+					if isLate.Load() && !isOfReplay {
+						wait.Sleep(r.Context(), lag)
+					}
+				})
+				w.crowd(5, "GET", wikiURL)
+				w.bob.succeeds("record add example.com note TXT mistake --now")
+				mistake := w.lastChange().ID
+				w.succeeds("cluster set rollout=coordinated confirm_window=2m soak=30s")
+				defer w.keepVisiting(wikiURL)()
+				protect := setWiki + passwordFlag(w.t)
+				trial := w.ann.enqueue(protect + w.ann.isRefused(protect+" --now", "--accept="))
+				w.awaitTrialOn(w.Nodes[0])
+				elapse(2 * time.Second)
+				isLate.Store(true)
+				w.bob.succeeds("undo " + mistake)
+				isLate.Store(false)
+				w.succeeds("change wait " + trial)
+				w.strangerGets(wikiURL, http.StatusUnauthorized)
+			})
+		})
+	}
 }
 
 // beforePreviews restarts the first node behind a proxy, which calls hook before it relays the request
 // for a preview.
 func (f fleet) beforePreviews(hook func()) {
+	beforeRequest := func(r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, nodeproto.PreviewsPath+"/") {
+			hook()
+		}
+	}
+	f.behindProxy(beforeRequest, func(*http.Request) {})
+}
+
+// behindProxy restarts the first node behind a proxy, which calls a hook before it relays each message.
+func (f fleet) behindProxy(beforeRequest, beforeResponse func(*http.Request)) {
 	target, err := url.Parse(f.URL)
 	f.Must(target, err)
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.Transport = &http.Transport{DialContext: f.Nodes[0].Host.DialContext, DisableKeepAlives: true}
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
+	proxy.ModifyResponse = func(resp *http.Response) error {
+		beforeResponse(resp.Request)
+		return nil
+	}
 	address := f.Serve(":0", func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, nodeproto.PreviewsPath+"/") {
-			hook()
-		}
+		beforeRequest(r)
 		proxy.ServeHTTP(w, r)
 	})
 	f.Nodes[0].Reconfigure(func(c *edgehost.EdgeConfig) { c.APIURL = "http://" + address })
