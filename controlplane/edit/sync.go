@@ -88,6 +88,7 @@ type syncRun struct {
 	*Syncer
 	p           model.Principal
 	options     gitops.Options
+	mode        change.SyncMode
 	nameServers []string
 	rows        map[string]model.ZoneRow // the zones that have yet to be compared, by name
 	// nodesLackHTTPS reads the nodes' reports once, and only for a new site.
@@ -186,7 +187,7 @@ func (r *syncRun) compareSaved(ctx context.Context, row model.ZoneRow, want *git
 		content.Records = slices.DeleteFunc(content.Records, func(saved model.RecordRow) bool { return want.Ignores(saved.Record) })
 	}
 	diff := gitops.Compare(have, want)
-	if err := r.compareBase(base, row, have, want, diff, change.SyncSaves); err != nil {
+	if err := r.compareBase(base, row, nil, have, want, diff); err != nil {
 		return err
 	}
 	if diff == nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/protocol/gitops"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
+	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
 
@@ -36,8 +37,8 @@ func (r *syncRun) baseOf(ctx context.Context, row model.ZoneRow, have, want *git
 }
 
 // compareBase adds to the plan the direct edits that a file reverses. It also notes what the file makes of
-// the zone's base. diff is nil if have and want are equal.
-func (r *syncRun) compareBase(base change.SyncBase, row model.ZoneRow, have, want *gitops.Zone, diff *gitops.Diff, mode change.SyncMode) error {
+// the zone's base. diff is nil if have and want are equal. source is the zone from which have was made, or nil.
+func (r *syncRun) compareBase(base change.SyncBase, row model.ZoneRow, source *zone.Zone, have, want *gitops.Zone, diff *gitops.Diff) error {
 	if len(base) == 0 {
 		return nil
 	}
@@ -62,15 +63,15 @@ func (r *syncRun) compareBase(base change.SyncBase, row model.ZoneRow, have, wan
 	if diff == nil {
 		return nil
 	}
-	current, err := have.Config()
+	current, err := have.ConfigBeside(source)
 	if err != nil {
 		return err
 	}
-	next, err := want.Config()
+	next, err := want.ConfigBeside(current)
 	if err != nil {
 		return err
 	}
-	effects, err := base.Reversals(current, next, mode)
+	effects, err := base.Reversals(current, next, r.mode)
 	r.plan.Effects = append(r.plan.Effects, effects...)
 	return err
 }

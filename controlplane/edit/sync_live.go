@@ -61,6 +61,7 @@ func (y *Syncer) CompareLive(ctx context.Context, p model.Principal, wanted []*g
 		}
 		run.rows[row.Name.String()] = row
 	}
+	run.mode = change.SyncPublishes
 	live := &liveRun{syncRun: run, published: published}
 	if err := run.compareAll(ctx, wanted, live.compare); err != nil {
 		return nil, err
@@ -107,7 +108,7 @@ func (r *liveRun) compare(ctx context.Context, row model.ZoneRow, want *gitops.Z
 	}
 	target := SyncTarget{Ref: change.ZoneRef{ID: row.ID, Name: row.Name, Workspace: r.p.Workspace}, Live: live, File: want}
 	diff := gitops.Compare(have, want)
-	if err := r.compareBase(base, row, have, want, diff, change.SyncPublishes); err != nil {
+	if err := r.compareBase(base, row, live, have, want, diff); err != nil {
 		return err
 	}
 	if diff != nil {
@@ -158,7 +159,7 @@ func contentOf(live *zone.Zone, have, want *gitops.Zone) (*change.ZoneContent, e
 		if side == nil {
 			continue
 		}
-		z, err := side.Config()
+		z, err := side.ConfigBeside(live)
 		if err != nil {
 			return nil, err
 		}

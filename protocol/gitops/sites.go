@@ -2,7 +2,6 @@ package gitops
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"errors"
@@ -30,29 +29,12 @@ func expandSite(apex, host zone.Name, c site.Config) (*Zone, error) {
 	if _, err := site.Write(z, host, c, site.Options{}); err != nil {
 		return nil, err
 	}
-	// FromConfig would encode and parse a whole document for each site.
 	parts := &Zone{Name: apex, Records: z.Records, Objects: map[ObjectKey][]byte{}}
 	SortRecords(parts.Records, apex)
-	err := cmp.Or(
-		addObjects(parts, kinds.Pool, z.Pools),
-		addObjects(parts, kinds.LoadBalancer, z.LoadBalancers),
-		addObjects(parts, kinds.TLSHost, z.TLSHosts),
-	)
-	if err != nil {
-		return nil, fmt.Errorf("encoding zone %s: %w", apex, err)
+	if err := parts.addObjects(z, kinds.Pool.Kind, kinds.LoadBalancer.Kind, kinds.TLSHost.Kind); err != nil {
+		return nil, err
 	}
 	return parts, nil
-}
-
-func addObjects[K zone.Key, V any](to *Zone, k kinds.Of[V], objects zone.Objects[K, V]) error {
-	for o := range objects.Objects() {
-		body, err := o.JSON()
-		if err != nil {
-			return err
-		}
-		to.Objects[ObjectKey{k.Kind, o.Name()}] = []byte(body)
-	}
-	return nil
 }
 
 // siteOptions lets one string stand for a list with one item.

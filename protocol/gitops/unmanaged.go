@@ -50,6 +50,9 @@ func (s *Zone) KeepUnmanaged(saved *Zone) (err error) {
 	saved.Spared = s.Spared
 	saved.SetIgnore(s.Ignore)
 	for key, body := range s.Objects {
+		if bytes.Equal(body, saved.Objects[key]) { // it has all that it could inherit
+			continue
+		}
 		if s.Objects[key], err = key.Kind.JSON.Inherit(body, saved.Objects[key]); err != nil {
 			return err
 		}

@@ -16,6 +16,8 @@ type Field struct {
 	Differing func(before, after *zone.Zone, visit func(name string, before, after any))
 	// Decode returns the value of an object's JSON. It ignores unknown fields.
 	Decode func(text []byte, o ...json.Options) (any, error)
+	// Encode visits the name and the stored JSON of each object.
+	Encode func(z *zone.Zone, visit func(name string, body []byte)) error
 
 	// update applies the edits in order.
 	update func(z *zone.Zone, edits []edit)
@@ -51,6 +53,16 @@ func named[K zone.Key, V any](key func(string) K, field func(*zone.Zone) *zone.O
 			visit(fmt.Sprint(k), lookup(before, k), lookup(after, k))
 		}
 	}
+	f.Encode = func(z *zone.Zone, visit func(name string, body []byte)) error {
+		for object := range field(z).Objects() {
+			body, err := object.JSON()
+			if err != nil {
+				return err
+			}
+			visit(object.Name(), []byte(body))
+		}
+		return nil
+	}
 	f.update = func(z *zone.Zone, edits []edit) {
 		objects := make(map[K]*zone.Object[K, V], len(edits))
 		for _, e := range edits {
@@ -82,6 +94,14 @@ func named[K zone.Key, V any](key func(string) K, field func(*zone.Zone) *zone.O
 func singleton[V any](field func(*zone.Zone) *V) Field {
 	f := Field{Decode: decodeAs[V]}
 	f.Get = func(z *zone.Zone, _ string) any { return *field(z) }
+	f.Encode = func(z *zone.Zone, visit func(name string, body []byte)) error {
+		body, err := json.Marshal(field(z), json.Deterministic(true))
+		if err != nil {
+			return err
+		}
+		visit(SingletonName, body)
+		return nil
+	}
 	f.update = func(z *zone.Zone, edits []edit) { *field(z), _ = edits[len(edits)-1].value.(V) } // nil resets it
 	f.Differing = func(before, after *zone.Zone, visit func(name string, before, after any)) {
 		if !Equal(field(before), field(after)) {
