@@ -47,12 +47,12 @@ func (siteItem) parseKey(apex zone.Name, key []string) ([]string, error) {
 }
 
 // write returns a copy of from with the site, or without it if value is nil.
-func (siteItem) write(from *gitops.Zone, at address, value fields) (z *zone.Zone, overwritten []string, err error) {
+func (siteItem) write(from *session.Live, at address, value fields) (z *zone.Zone, overwritten []string, err error) {
 	host := zone.MustName(at.key[0])
 	if z, err = from.Config(); err != nil {
 		return nil, nil, err
 	}
-	if z.Records = slices.Clone(z.Records); value == nil {
+	if value == nil {
 		if _, err = site.Remove(z, host); errors.Is(err, site.ErrNotFound) {
 			err = nil
 		}
@@ -76,7 +76,7 @@ func (s siteItem) check(at address, value fields) error {
 	if value = maps.Clone(value); value["tls"] == site.TLSUploaded {
 		value["tls"] = site.TLSNone // the certificate is elsewhere in the zone
 	}
-	_, _, err := s.write(gitops.NewZone(at.zone), at, value)
+	_, _, err := s.write(&session.Live{Zone: gitops.NewZone(at.zone)}, at, value)
 	return err
 }
 
@@ -110,7 +110,7 @@ func siteFields(z *zone.Zone, host zone.Name) (fields, error) {
 }
 
 func (s siteItem) expect(live *session.Live, at address, value fields) (fields, bool, error) {
-	z, _, err := s.write(live.Zone, at, value)
+	z, _, err := s.write(live, at, value)
 	if err != nil {
 		return nil, false, err
 	}
@@ -152,7 +152,7 @@ func (s siteItem) operations(d *session.Draft, at address, before, value fields)
 	if existing, _ := s.read(live, at); isNew && existing != nil {
 		return nil, fmt.Errorf("site %s already exists; import it with the ID %s", at.key[0], at)
 	}
-	z, overwritten, err := s.write(live.Zone, at, value)
+	z, overwritten, err := s.write(live, at, value)
 	if err != nil {
 		return nil, err
 	}

@@ -70,7 +70,7 @@ func TestOmittedHTTPSOnlyKeepsTheValueOfAnExistingSite(t *testing.T) {
 	at := address{apex, []string{"www.example.com"}}
 	write := func(from *gitops.Zone, options fields) (*gitops.Zone, bool) {
 		options["origins"] = []string{"http://192.0.2.1"}
-		z, _, err := siteItem{}.write(from, at, options)
+		z, _, err := siteItem{}.write(&session.Live{Zone: from}, at, options)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -111,7 +111,7 @@ func (d *Draft) Live() (*Live, error) {
 			return nil, err
 		}
 		content := &gitops.Zone{Name: live.Name, Records: slices.Clone(live.Records), Objects: maps.Clone(live.Objects)}
-		d.result = &Live{Zone: content, Published: live.Published}
+		d.result = &Live{Zone: content, Published: live.Published, base: live}
 	}
 	for _, op := range d.ops[d.applied:] {
 		if err := d.result.run(op); err != nil {

@@ -97,6 +97,33 @@ func (s *Session) Zone(name zone.Name) *Zone {
 type Live struct {
 	*gitops.Zone
 	Published bool // if false, the content is empty
+
+	base *Live // for the content of a Draft, the zone before its operations
+
+	decoding sync.Once
+	decoded  *zone.Zone
+	err      error
+}
+
+// Config returns a copy of the content that the caller may edit. Every site needs one, so each object
+// is decoded only once.
+func (l *Live) Config() (*zone.Zone, error) {
+	if l.base != nil { // a Draft changes between calls
+		known, err := l.base.Config()
+		if err != nil {
+			return nil, err
+		}
+		return cloned(l.ConfigBeside(known))
+	}
+	l.decoding.Do(func() { l.decoded, l.err = l.Zone.Config() })
+	return cloned(l.decoded, l.err)
+}
+
+func cloned(z *zone.Zone, err error) (*zone.Zone, error) {
+	if err != nil {
+		return nil, err
+	}
+	return z.Clone(), nil
 }
 
 // RecordSet returns the records with a name and type.
