@@ -33,13 +33,14 @@ func (j *judge) siteOptions(object string, host zone.Name, b *zone.LoadBalancer)
 		return
 	}
 	ceiling := j.z.Ceilings.Effective().RequestBody
-	checkLimit := func(prefix string, limit zone.Size) {
+	// The text leaves the host to the object, so that the warnings of many sites can be joined.
+	checkLimit := func(owner string, limit zone.Size) {
 		if limit > ceiling {
-			j.warn(object, "body_limit_exceeds_ceiling", "the body_limit of %s%s is %s, but the plan's request_body ceiling of %s "+
-				"applies; an operator raises it with gdn workspace plan set", host, prefix, limit, ceiling)
+			j.warn(object, "body_limit_exceeds_ceiling", "the body_limit of %s is %s, but the plan's request_body ceiling of %s "+
+				"applies; an operator raises it with gdn workspace plan set", owner, limit, ceiling)
 		}
 	}
-	checkLimit("", b.BodyLimit)
+	checkLimit("the site", b.BodyLimit)
 	for _, prefix := range slices.Sorted(maps.Keys(b.Paths)) {
 		checkLimit(prefix, b.Paths[prefix].BodyLimit)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -107,6 +108,17 @@ func TestProblemsOfSiteOptions(t *testing.T) {
 		if text := strings.ToLower(fmt.Sprint(warnings, err)); !strings.Contains(text, strings.ToLower(want)) || strings.Contains(text, "secret") {
 			t.Errorf("want %q, got %s", want, text)
 		}
+	}
+}
+
+func TestCeilingWarningsOfManySitesAreJoined(t *testing.T) {
+	z := siteWith(t, siteOptions{BodyLimit: 1 << 30})
+	for _, host := range hostNames("a.example.com", "b.example.com", "c.example.com", "d.example.com") {
+		z.LoadBalancers.Set(host, z.LoadBalancers.At(zone.MustName("www.example.com")))
+	}
+	_, warnings, err := snapshot.Build(snapshot.Input{Zones: []snapshot.ZoneInput{{Workspace: "w", Zone: z}}}, meta42)
+	if text := fmt.Sprint(plan.JoinAlike(warnings)); err != nil || strings.Count(text, "request_body ceiling") != 1 {
+		t.Errorf("got %s, %v", text, err)
 	}
 }
 

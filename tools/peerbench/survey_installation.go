@@ -140,7 +140,7 @@ func (in *installation) writeZoneFile(variant int) func() error {
 			if i < in.shape["certificates"] {
 				tls = ", https_only: false"
 			}
-			fmt.Fprintf(&s, "  s%d: {origins: 'http://%s', body_limit: %dMiB%s}\n", i, in.origin, 100+variant, tls)
+			fmt.Fprintf(&s, "  s%d: {origins: 'http://%s', body_limit: %dKiB%s}\n", i, in.origin, 100+variant, tls)
 		}
 		fmt.Fprintf(&s, "records:\n  revision: {TXT: [r%d]}\n", in.next())
 		for i := range in.shape["records"] {
