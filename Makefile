@@ -5,7 +5,7 @@ TOOL_gofumpt     := mvdan.cc/gofumpt@v0.12.0
 TOOL_staticcheck := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 TOOL_templ       := github.com/a-h/templ/cmd/templ@v0.3.1118
 GOVULNCHECK      := golang.org/x/vuln/cmd/govulncheck@v1.11.0
-NFPM             := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+NFPM             := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1
 
 # With -trimpath, checkouts in different directories share the build, vet and staticcheck caches.
 # The environment passes it on to the builds that tests start.
