@@ -21,18 +21,9 @@ import (
 
 const sinceLastSync = " since the last sync"
 
-// SyncMode says whether a sync only saves its edits, or publishes them.
-type SyncMode int
-
-// The modes of a sync.
-const (
-	SyncSaves SyncMode = iota
-	SyncPublishes
-)
-
 // Reversals returns an effect for each pause, move or protection that a direct edit has made in current,
 // and that a sync to next would reverse. The removal of a whole site or zone has its own effect.
-func (b SyncBase) Reversals(current, next *zone.Zone, mode SyncMode) ([]evidence.ImpactEffect, error) {
+func (b SyncBase) Reversals(current, next *zone.Zone) ([]evidence.ImpactEffect, error) {
 	if len(b) == 0 || current == nil || next == nil {
 		return nil, nil
 	}
@@ -54,13 +45,6 @@ func (b SyncBase) Reversals(current, next *zone.Zone, mode SyncMode) ([]evidence
 		r.ofRules(phase)
 	}
 	r.ofChecks()
-	// A job that keeps its client certificate out of git saves the files, sets the certificate again, and
-	// then applies both. Nodes never lack it.
-	if mode == SyncPublishes {
-		for name, pool := range r.current.Pools.All() {
-			r.ofOriginTLS(name, pool)
-		}
-	}
 	return r.effects, nil
 }
 
@@ -222,32 +206,6 @@ func (r *reversals) ofChecks() {
 		before := fmt.Sprintf("declared check %s, set%s", name, sinceLastSync)
 		r.add(evidence.CodeReversesProtection, r.current.Name.String(), before, "removed or changed", check.String())
 	}
-}
-
-// ofOriginTLS finds a CA or client certificate that the file has never had. Replay notices its loss only
-// if requests then fail, and not if the system roots trust the origin too.
-func (r *reversals) ofOriginTLS(name string, current zone.Pool) {
-	base, next := r.base.Pools.At(name), r.next.Pools.At(name)
-	if !sharesHTTPSOrigin(current, next) { // the options were meant for other servers
-		return
-	}
-	apex := r.current.Name.String()
-	if current.TLS.CA != "" && base.TLS.CA == "" && next.TLS.CA == "" {
-		r.add(evidence.CodeReversesProtection, apex, "CA of pool "+name+", set"+sinceLastSync, "the system roots", current.TLS.CA)
-	}
-	if current.TLS.Certificate != "" && base.TLS.Certificate == "" && next.TLS.Certificate == "" {
-		r.add(evidence.CodeReversesProtection, apex, "client certificate of pool "+name+", set"+sinceLastSync, "removed", current.TLS.Certificate)
-	}
-}
-
-func sharesHTTPSOrigin(a, b zone.Pool) bool {
-	for _, origin := range a.Origins {
-		isSame := func(other zone.Origin) bool { return other.Address == origin.Address && other.Scheme == origin.Scheme }
-		if origin.Scheme == zone.SchemeHTTPS && slices.ContainsFunc(b.Origins, isSame) {
-			return true
-		}
-	}
-	return false
 }
 
 // SyncRefusal returns why a sync with the effects is refused, or nil if it accepts them all.

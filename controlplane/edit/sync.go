@@ -88,7 +88,6 @@ type syncRun struct {
 	*Syncer
 	p           model.Principal
 	options     gitops.Options
-	mode        change.SyncMode
 	nameServers []string
 	rows        map[string]model.ZoneRow // the zones that have yet to be compared, by name
 	// nodesLackHTTPS reads the nodes' reports once, and only for a new site.

@@ -71,7 +71,7 @@ func (r *syncRun) compareBase(base change.SyncBase, row model.ZoneRow, source *z
 	if err != nil {
 		return err
 	}
-	effects, err := base.Reversals(current, next, r.mode)
+	effects, err := base.Reversals(current, next)
 	r.plan.Effects = append(r.plan.Effects, effects...)
 	return err
 }

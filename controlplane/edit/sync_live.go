@@ -61,7 +61,6 @@ func (y *Syncer) CompareLive(ctx context.Context, p model.Principal, wanted []*g
 		}
 		run.rows[row.Name.String()] = row
 	}
-	run.mode = change.SyncPublishes
 	live := &liveRun{syncRun: run, published: published}
 	if err := run.compareAll(ctx, wanted, live.compare); err != nil {
 		return nil, err

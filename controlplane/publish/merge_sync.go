@@ -21,7 +21,7 @@ func (m *merger) runSync(ctx context.Context, mg *merged, z *mergedZone, c *chan
 	for _, earlier := range z.changes[:len(z.changes)-1] {
 		base.Follow(earlier, z.Ref.ID)
 	}
-	effects, err := base.Reversals(before, z.Live, change.SyncPublishes)
+	effects, err := base.Reversals(before, z.Live)
 	if err != nil {
 		return err
 	}
