@@ -127,6 +127,14 @@ func (c *consent) needsRepair(e client.ImpactEffect) bool {
 	return evidence.IsRefusal(e) || (describe.RepairOf(e) != describe.NoRepair && !c.isUndo)
 }
 
+// blocks reports whether no consent can publish the effects. What a node refuses stops every method.
+func (c *consent) blocks(effects []client.ImpactEffect, safe bool) bool {
+	if safe {
+		return slices.ContainsFunc(effects, c.needsRepair)
+	}
+	return slices.ContainsFunc(effects, evidence.IsRefusal)
+}
+
 // accepted returns the accept values of the ticked effects.
 func (c *consent) accepted() []string {
 	return slices.DeleteFunc(slices.Clone(c.r.PostForm[fieldAccept]), func(text string) bool { return acceptedID(text) == "" })
@@ -193,7 +201,7 @@ func (c *consent) publish(safe bool, send func(grant) error) error {
 		c.replay() // a box may have been ticked for another method
 	}
 	err := c.checkEffects()
-	if safe && slices.ContainsFunc(c.effects(), c.needsRepair) {
+	if c.blocks(c.effects(), safe) {
 		return errUnrepaired
 	}
 	if err != nil || len(c.missing) > 0 {
@@ -236,7 +244,7 @@ func (c *consent) noteRefusal(safe bool, err error) error {
 		return err
 	}
 	c.refused = e.Effects
-	if safe && slices.ContainsFunc(c.refused, c.needsRepair) {
+	if c.blocks(c.refused, safe) {
 		return errUnrepaired
 	}
 	disruptive := e.Code == "disruptive" && (safe || len(e.Effects) == 0)

@@ -138,6 +138,17 @@ func TestDeadOriginGetsARepairInsteadOfConsent(t *testing.T) {
 	})
 }
 
+func TestRefusedDirectoryGetsARepairWithEveryMethod(t *testing.T) {
+	withLiveSite(t, func(t *testing.T, s *site) {
+		files := client.SiteConfig{Files: "/srv/absent", TLS: "none"}
+		must(s.API.PutSite(t.Context(), "docs.example.com", files, client.SiteWriteOptions{}))
+		for _, method := range []string{"safe", "direct", "coordinated", "trial"} {
+			s.get("/review").replayed().submit("publish", "method", method).want(200, "Correct the cause below first", "!Accept each item")
+		}
+		s.wantLive(2)
+	})
+}
+
 func TestFormThatIsSentTwicePublishesOnce(t *testing.T) {
 	withLiveSite(t, func(t *testing.T, s *site) {
 		before := len(must(s.API.Changes(t.Context(), client.ChangeOptions{})).Items)
