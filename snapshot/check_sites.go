@@ -33,7 +33,8 @@ func (j *judge) siteOptions(object string, host zone.Name, b *zone.LoadBalancer)
 		return
 	}
 	ceiling := j.z.Ceilings.Effective().RequestBody
-	// The text leaves the host to the object, so that the warnings of many sites can be joined.
+	// The message omits the host, which object already names. Many sites then have the same message,
+	// and a plan prints it once.
 	checkLimit := func(owner string, limit zone.Size) {
 		if limit > ceiling {
 			j.warn(object, "body_limit_exceeds_ceiling", "the body_limit of %s is %s, but the plan's request_body ceiling of %s "+

@@ -18,7 +18,7 @@ const (
 	maxHold = time.Minute
 	// maxRedeliveryRange limits the range of stream sequence numbers that redeliver requests.
 	maxRedeliveryRange = 1 << 14
-	// serverLevelKey is consumer metadata that servers add from NATS 2.11 on.
+	// serverLevelKey is a key in a consumer's metadata. If it is present, the server is NATS 2.11 or later.
 	serverLevelKey = "_nats.level"
 )
 
@@ -51,9 +51,9 @@ func (s *Session) recoverLost(ctx context.Context, on *connection, c *consumer, 
 	return nil
 }
 
-// hasStaleRequest reports whether the server still serves a pull request of a connection that only the
-// client knows to be lost. That request would take every other new message. A consumer that the route
-// names may have other readers, whose requests never end.
+// hasStaleRequest reports whether the server still has a pull request from a lost connection. The server
+// would send half of the new messages there. It returns false if the route sets from.consumer, because
+// the waiting requests may then belong to other readers, and never end.
 func (c *consumer) hasStaleRequest(info *jetstream.ConsumerInfo) bool {
 	return c.sub.Consumer == "" && info.NumWaiting > 0
 }
@@ -94,7 +94,8 @@ func replyPrefix(reply string) string {
 	return ""
 }
 
-// ackSubjectPrefix returns the consumer's replyPrefix, in the format that its server has last used.
+// ackSubjectPrefix returns the start of the subjects on which the consumer takes acknowledgements.
+// Servers differ in that format, so it follows the last message received, if there is one.
 func (s *Session) ackSubjectPrefix(c *consumer, info *jetstream.ConsumerInfo) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -241,7 +241,7 @@ func (d *deployment) wantNoFailedRequest() {
 	}
 }
 
-// follow runs the gdn command that the script has printed after a text, as an operator.
+// follow finds the gdn command that comes after the given text in the script's output, and runs it as an operator.
 func (d *deployment) follow(output, after string, more ...string) string {
 	d.t.Helper()
 	_, rest, found := strings.Cut(output, after+": gdn ")

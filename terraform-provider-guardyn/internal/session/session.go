@@ -105,8 +105,8 @@ type Live struct {
 	err      error
 }
 
-// Config returns a copy of the content that the caller may edit. Every site needs one, so each object
-// is decoded only once.
+// Config returns the decoded zone, as a copy that the caller may edit. Each site resource calls it,
+// so the published objects are decoded once and then reused.
 func (l *Live) Config() (*zone.Zone, error) {
 	if l.base != nil { // a Draft changes between calls
 		known, err := l.base.Config()
