@@ -43,12 +43,16 @@ func (x *exchange) wantsIndexPage(name string) bool {
 	if x.r.Method != http.MethodGet && x.r.Method != http.MethodHead { // such as the page's own form
 		return false
 	}
+	// Without a final slash, the path may be a route. Browsers would remember a redirect to the page.
+	if !strings.HasSuffix(x.rule.Path, "/") && !decision.VisitsDirectory(&x.rule) {
+		return false
+	}
 	f, err := staticfiles.Open(x.server.config.Files, x.fileSite(), name)
 	if err != nil {
 		return false
 	}
 	defer f.Close()
-	if f.Size == 0 { // many applications put an empty page into each directory, to prevent listings
+	if phproot.IsPlaceholder(f) {
 		return false
 	}
 	// The directory must not open a page that this client would not get by its own name.

@@ -151,9 +151,9 @@ func TestPHPSendsIndexPagesAndWellKnownFiles(t *testing.T) {
 	application := zone.PHP{Root: root, Static: []string{"/.well-known", "/docs"}, Scripts: []string{"/docs/both"}}
 	n.publish(phpZone(fpm, application))
 	for want, targets := range map[string]string{
-		"200 /docs/index.html": "/docs/", "301 /docs/?a": "/docs?a", "200 /docs/old/index.htm": "/docs/old/",
+		"200 /docs/index.html": "/docs/", "200 /docs/old/index.htm": "/docs/old/",
 		"200 ran /docs/both/index.php":                "/docs/both/",
-		"200 ran /index.php":                          "/ /vendor/ /docs/bare/ /docs/closed/ /docs/closed /index.php/docs/",
+		"200 ran /index.php":                          "/ /docs /vendor/ /docs/bare/ /docs/closed/ /docs/closed /index.php/docs/",
 		"200 /.well-known/apple-app-site-association": "/.well-known/apple-app-site-association",
 		"200 /.well-known/acme-challenge/token":       "/.well-known/acme-challenge/token",
 		"200 /docs/de/viewer.properties":              "/docs/de/viewer.properties",
@@ -219,8 +219,39 @@ func TestIndexPageDoesNotHideARouteOfTheApplication(t *testing.T) {
 	const ran = "200 ran /index.php"
 	wantSummaries(t, n, map[string]string{
 		"GET /shop/": ran, "GET /shop": ran, "GET /linked/": ran,
-		"GET /contact/": "200 /contact/index.html", "POST /contact/": ran, "POST /contact": ran,
+		"GET /contact/": "200 /contact/index.html", "GET /contact": ran, "POST /contact/": ran, "POST /contact": ran,
 	})
+}
+
+func TestPlaceholderPageLeavesItsDirectoryToTheApplication(t *testing.T) {
+	root := t.TempDir()
+	writeTree(t, root, "/index.php")
+	n, fpm := startNode(t, allowFiles(root)), namesScripts(listenUntilCleanup(t, "tcp", "127.0.0.1:0"))
+	n.publish(phpZone(fpm, zone.PHP{Root: root, Static: []string{"/"}}))
+	for directory, c := range map[string]struct {
+		page   string
+		isSent bool
+	}{
+		"blank":   {page: "<html><body></body></html>"},
+		"title":   {page: "<!DOCTYPE html><title>Blog</title>\n"},
+		"space":   {page: "\ufeff<html><head><meta charset=utf-8></head><body bgcolor=#fff>&nbsp;</body></html>"},
+		"comment": {page: "<!-- No listing. -->"},
+		"refusal": {page: "<html><head><title>403 Forbidden</title></head><body><p>No access.</p></body></html>"},
+		"text":    {page: "<h1>Docs</h1>", isSent: true},
+		"script":  {page: "<div id=app></div><script src=app.js></script>", isSent: true},
+		"inline":  {page: "<script>location = 'latest/'</script>", isSent: true},
+		"image":   {page: "<img src=plan.png>", isSent: true},
+		"refresh": {page: `<meta http-equiv="Refresh" content="0; url=latest/">`, isSent: true},
+		"number":  {page: "<title>4040 recipes</title>Soup", isSent: true},
+	} {
+		noError(t, os.Mkdir(root+"/"+directory, 0o755))
+		noError(t, os.WriteFile(root+"/"+directory+"/index.html", []byte(c.page), 0o644))
+		want := "200 ran /index.php"
+		if c.isSent {
+			want = "200 " + c.page
+		}
+		wantSummaries(t, n, map[string]string{"GET /" + directory + "/": want})
+	}
 }
 
 func TestInvalidScriptHeaderIsNamed(t *testing.T) {
