@@ -259,13 +259,14 @@ func TestHTTP3WebSocketEnds(t *testing.T) {
 		testQUIC(t, webSocketOrigin(echoBytes), func(t *testing.T, n *quicNode) {
 			c, _ := n.connect()
 			stream := n.openWebSocket(c, "/", 200)
+			start := time.Now()
 			go n.Drain(t.Context())
-			synctest.Sleep(time.Minute)
-			io.WriteString(stream, "still open")
-			n.wantTunnels(1)
-			n.EndTunnels()
-			wantRest(t, stream, "first still open")
+			wantRest(t, stream, "first ")
 			n.wantTunnels(0)
+			noError(t, <-n.served)
+			if held := time.Since(start); held > 2*settleTime {
+				t.Errorf("the next process had to wait %s for the UDP port", held)
+			}
 		})
 	})
 	t.Run("the client stops reading", func(t *testing.T) {

@@ -39,8 +39,8 @@ func (s *Server) AdoptSitePort(l net.Listener, host string, useTLS bool) {
 
 // Drain moves clients to another server that shares the listening sockets. It stops accepting,
 // closes each connection after its next response, and waits until none is left or ctx is done.
-// Unlike a shutdown, it also waits for tunnels and for connections that have not sent a request
-// yet. Serve continues until its own context is done.
+// Unlike a shutdown, it also waits for connections that have not sent a request yet, and for tunnels
+// other than the WebSockets of HTTP/3. Serve continues until its own context is done.
 func (s *Server) Drain(ctx context.Context) {
 	s.draining.Store(true)
 	s.http3.drain()

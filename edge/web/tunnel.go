@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -46,11 +47,17 @@ func (x *exchange) tunnel(call *originclient.Call) {
 	}
 	defer client.Close()
 	// The origin closes first, because closing a TLS connection can wait for its client.
-	stop := x.becomeTunnel(func() {
+	end := func() {
 		t.Close()
 		client.Close()
-	})
+	}
+	stop := x.becomeTunnel(end)
 	defer stop()
+	// The next process cannot serve HTTP/3 while a WebSocket holds the UDP port.
+	if x.r.ProtoMajor == 3 {
+		disarm := context.AfterFunc(x.server.http3.draining, end)
+		defer disarm()
+	}
 	x.w.status = http.StatusSwitchingProtocols
 	if err := open(t.Buffered); err != nil {
 		return
