@@ -46,7 +46,7 @@ const (
 )
 
 // strangerPrograms spares each view of a list of sites the compilation of the same expressions.
-var strangerPrograms = rules.NewPrograms(1024)
+var strangerPrograms = rules.NewPrograms(rules.DefaultPrograms)
 
 // Strangers returns a function that simulates requests from several strangers to a site of z. It reports
 // the site as blocked only if all of them are blocked. Rule numbers are positions among z's custom rules.
