@@ -33,6 +33,8 @@ type Operation struct {
 	Proxied  *bool          `json:"proxied,omitzero" doc:"Whether the records are proxied. If omitted, they follow the existing records."`
 	Value    jsontext.Value `json:"value,omitzero" doc:"The object, in the form that it has in a zone's exported configuration."`
 	If       *Precondition  `json:"if,omitzero" doc:"What the item must be before the operation."`
+
+	Renewal bool `json:"renewal,omitzero" doc:"The tls_host is only meant to renew an uploaded certificate, so replacing a managed one needs consent."`
 }
 
 // Precondition describes the expected state of an item. It is compared with the live zone, or with

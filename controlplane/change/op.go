@@ -37,6 +37,8 @@ type Op struct {
 	Keep bool `json:"keep,omitzero"`
 	// Merge lets an object differ from IfValue in the fields that the operation does not change. They stay.
 	Merge bool `json:"merge,omitzero"`
+	// IsRenewal marks an upload that is not meant to end a host's management. It is checked on submission.
+	IsRenewal bool `json:"-"`
 	// The item must meet these conditions, if they are set.
 	IfExists *bool  `json:"if_exists,omitzero"`
 	IfValue  *Value `json:"if_value,omitzero"`
@@ -79,6 +81,7 @@ type OpText struct {
 	ZeroTTL    bool
 	Proxied    *bool
 	Value      []byte
+	IsRenewal  bool
 	IfExists   *bool
 	IfContents []string
 	IfValue    []byte
@@ -107,7 +110,7 @@ func ParseOps(apex zone.Name, texts []OpText) ([]Op, error) {
 		if t.Kind == "" || t.Kind == RecordsKind {
 			parse = t.parseRecords
 		}
-		ops[i] = Op{Action: t.Action, IfExists: t.IfExists}
+		ops[i] = Op{Action: t.Action, IfExists: t.IfExists, IsRenewal: t.IsRenewal}
 		if err := parse(apex, &ops[i]); err != nil {
 			problems = append(problems, &model.Problem{
 				Zone: apex.String(), Object: fmt.Sprintf("operation %d", i+1), Code: "malformed", Message: err.Error(),

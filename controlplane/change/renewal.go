@@ -13,6 +13,7 @@ import (
 type Upload struct {
 	Host zone.Name
 	zone.TLSHost
+	IsRenewal bool // see Op
 }
 
 // UploadOf returns c's upload, if that is its only operation. c.Content must be loaded.
@@ -30,7 +31,7 @@ func UploadOf(c *Change) (u Upload, ok bool) {
 	}
 	z, err := op.Item.alone(op.Value)
 	for host, h := range z.TLSHosts.All() {
-		u = Upload{host, h}
+		u = Upload{Host: host, TLSHost: h}
 	}
 	return u, err == nil && u.Certificate != "" && !u.Managed
 }

@@ -21,7 +21,7 @@ func UploadsIn(ops []Op) (uploads []Upload, _ error) {
 		}
 		for host, h := range z.TLSHosts.All() {
 			if h.Certificate != "" {
-				uploads = append(uploads, Upload{host, h})
+				uploads = append(uploads, Upload{Host: host, TLSHost: h, IsRenewal: op.IsRenewal})
 			}
 		}
 	}
@@ -42,9 +42,9 @@ func UploadLoss(live *zone.Zone, u Upload, isIssued bool) (_ evidence.ImpactEffe
 
 	if old.Managed && !u.Managed {
 		// A host that has no certificate yet loses nothing.
-		hasCertificate := isIssued || len(served) > 0
+		isLoss := u.IsRenewal && (isIssued || len(served) > 0)
 		after += ", without automatic renewal"
-		return evidence.Loss(evidence.CodeEndsManagement, apex, host, "a managed certificate", after, u.Certificate), hasCertificate
+		return evidence.Loss(evidence.CodeEndsManagement, apex, host, "a managed certificate", after, u.Certificate), isLoss
 	}
 
 	// An earlier expiry does not count if the upload was issued later, as when a CA shortens its lifetimes.

@@ -1,6 +1,7 @@
 package fleettest_test
 
 import (
+	"encoding/json/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -147,22 +148,52 @@ func TestHookLeavesAManagedHostManaged(t *testing.T) {
 	})
 }
 
+// startManagedFleet returns a fleet in which a CA has issued a certificate for www.
+func startManagedFleet(t *testing.T) uploadFleet {
+	f, ctx := startUploadFleet(t), t.Context()
+	f.succeeds("tls add example.com www --managed --now")
+	hosts, err := f.API.ZoneCertificates(ctx, rig.Zone, client.PageOptions{})
+	f.Must(hosts, err)
+	workspace, err := f.Control.Store().WorkspaceByName(ctx, "Acme")
+	f.Must(workspace, err)
+	issued := certstate.Host{
+		Key: certstate.Key{Zone: zone.ID(hosts.Items[0].ZoneID), Name: "www.example.com"}, Workspace: workspace.ID,
+		Issued: certstate.Issued{NotBefore: time.Now(), NotAfter: time.Now().AddDate(0, 0, 90)},
+	}
+	store := f.Control.Store().Certificates()
+	f.Must(nil, store.AcquireLease(ctx, "test", time.Hour))
+	f.Must(store.Save(ctx, "test", certstate.Change{Host: issued}))
+	return f
+}
+
+func TestDeliberateUploadEndsManagement(t *testing.T) {
+	t.Run("--force", func(t *testing.T) {
+		simulate(t, func(t *testing.T) {
+			f := startManagedFleet(t)
+			own := f.issue(60, "www.example.com")
+			f.succeeds(own.publish() + " --force")
+			f.presents(own)
+			f.matches("tls show example.com", "!managed")
+		})
+	})
+	t.Run("a change set", func(t *testing.T) {
+		simulate(t, func(t *testing.T) {
+			f := startManagedFleet(t)
+			host, _, err := f.API.TLSHost(t.Context(), rig.Zone, "www")
+			f.Must(host, err)
+			host.Managed, host.Challenge = false, ""
+			value, err := json.Marshal(host)
+			f.Must(nil, err)
+			op := client.Operation{Op: "set", Kind: "tls_host", Name: "www", Value: value}
+			f.Must(f.API.ChangeZone(t.Context(), rig.Zone, client.ChangeSet{Operations: []client.Operation{op}}))
+			f.matches("tls show example.com", "!managed")
+		})
+	})
+}
+
 func TestHookNeedsConsentAfterTheFirstIssue(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		f, ctx := startUploadFleet(t), t.Context()
-		f.succeeds("tls add example.com www --managed --now")
-		hosts, err := f.API.ZoneCertificates(ctx, rig.Zone, client.PageOptions{})
-		f.Must(hosts, err)
-		workspace, err := f.Control.Store().WorkspaceByName(ctx, "Acme")
-		f.Must(workspace, err)
-		issued := certstate.Host{
-			Key: certstate.Key{Zone: zone.ID(hosts.Items[0].ZoneID), Name: "www.example.com"}, Workspace: workspace.ID,
-			Issued: certstate.Issued{NotBefore: time.Now(), NotAfter: time.Now().AddDate(0, 0, 90)},
-		}
-		store := f.Control.Store().Certificates()
-		f.Must(nil, store.AcquireLease(ctx, "test", time.Hour))
-		f.Must(store.Save(ctx, "test", certstate.Change{Host: issued}))
-
+		f := startManagedFleet(t)
 		renewed := f.issue(60, "www.example.com")
 		accept := f.isRefused(renewed.publish(), "a managed certificate", "without automatic renewal")
 		f.matches("tls show example.com", "managed")

@@ -74,8 +74,7 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 				return err
 			}
 			saved, _, err := c.TLSHost(cmd.Context(), args[0], args[1])
-			isManaged := err == nil && saved.Managed
-			guardsManaged := isManaged && !force
+			guardsManaged := err == nil && saved.Managed && !force
 			hasFallback := guardsManaged && saved.Certificate != ""
 			isFallback := hasFallback && sameCertificate(*saved, host)
 			if hasFallback && f.publish && !isFallback {
@@ -97,12 +96,9 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 			// With --json, the result is always a change, which says if it had no effect.
 			maySkip := f.publish && isSaved && !a.JSON
 			isServed := maySkip && nodesServe(cmd.Context(), c, args[0], args[1], host)
-			endsManagement := force && isManaged
-			if f.publish && endsManagement && !f.AcceptDisruption {
-				f.Accept = append(f.Accept, consentToUnmanage(cmd.Context(), c, args[0], args[1], host)...)
-			}
 			if f.publish && !isServed {
-				return a.publishUpload(cmd.Context(), c, args[0], args[1], host, f.ChangeFlags)
+				isRenewal := guardsManaged && !host.Managed
+				return a.publishUpload(cmd.Context(), c, args[0], args[1], host, isRenewal, f.ChangeFlags)
 			}
 			a.noteFallback(name, host)
 			if isSaved {

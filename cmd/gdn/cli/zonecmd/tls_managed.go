@@ -38,7 +38,7 @@ func (a *Commands) withManagedFlags(add *cobra.Command, f *recordPublishFlags) *
 			return err
 		}
 		if f.publish {
-			return a.publishTLSHost(cmd.Context(), c, args[0], args[1], h, f.ChangeFlags)
+			return a.publishTLSHost(cmd.Context(), c, args[0], args[1], h, false, f.ChangeFlags)
 		}
 		saved, _, err := c.PutTLSHost(cmd.Context(), args[0], args[1], h, client.WriteOptions{})
 		if err == nil && a.JSON {

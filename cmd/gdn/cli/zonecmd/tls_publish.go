@@ -11,7 +11,6 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/controlplane/change"
-	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
@@ -27,14 +26,14 @@ func tlsOperation(host string, h zone.TLSHost) (client.Operation, error) {
 	return client.Operation{Op: "set", Kind: kinds.TLSHost.ID, Name: host, Value: value}, err
 }
 
-// publishUpload publishes the certificate next.
-func (a *Commands) publishUpload(ctx context.Context, c *client.Client, zoneName, host string, next zone.TLSHost, f publishcmd.ChangeFlags) error {
+// publishUpload publishes the certificate next. isRenewal is [client.Operation.Renewal].
+func (a *Commands) publishUpload(ctx context.Context, c *client.Client, zoneName, host string, next zone.TLSHost, isRenewal bool, f publishcmd.ChangeFlags) error {
 	name := Absolute(zoneName, host)
 	a.noteFallback(name, next)
 	if !a.JSON {
 		a.Printf("%s: uploading %s\n", name, uploadEnd(next))
 	}
-	return a.publishTLSHost(ctx, c, zoneName, host, next, f)
+	return a.publishTLSHost(ctx, c, zoneName, host, next, isRenewal, f)
 }
 
 // noteFallback explains an upload that leaves its host managed.
@@ -54,46 +53,23 @@ func hasIssuedCertificate(ctx context.Context, c *client.Client, zoneName, host 
 	return slices.ContainsFunc(managed, isIssued), nil
 }
 
-// consentToUnmanage returns the values that accept the end of a host's automatic renewals, as --force does.
-func consentToUnmanage(ctx context.Context, c *client.Client, zoneName, host string, next zone.TLSHost) (accept []string) {
-	p := planOfUpload(ctx, c, zoneName, host, next)
-	if p == nil || p.Impact == nil {
-		return nil
-	}
-	for _, e := range p.Impact.Effects {
-		if e.Code == evidence.CodeEndsManagement {
-			accept = append(accept, e.Accept)
-		}
-	}
-	return accept
-}
-
 // isPublished reports whether the live zone is known to have h.
 func isPublished(ctx context.Context, c *client.Client, zoneName, host string, h zone.TLSHost) bool {
-	p := planOfUpload(ctx, c, zoneName, host, h)
-	return p != nil && len(p.Zones) == 0
-}
-
-// planOfUpload returns what publishing h would change. It returns nil after an error, which the real
-// request reports.
-func planOfUpload(ctx context.Context, c *client.Client, zoneName, host string, h zone.TLSHost) *client.Plan {
 	op, err := tlsOperation(host, h)
 	if err != nil {
-		return nil
+		return false
 	}
 	preview, err := c.ChangeZone(ctx, zoneName, client.ChangeSet{Operations: []client.Operation{op}, DryRun: true})
-	if err != nil {
-		return nil
-	}
-	return preview.Plan
+	return err == nil && preview.Plan != nil && len(preview.Plan.Zones) == 0
 }
 
 // publishTLSHost publishes one TLS host as a change set.
-func (a *Commands) publishTLSHost(ctx context.Context, c *client.Client, zoneName, host string, h zone.TLSHost, f publishcmd.ChangeFlags) error {
+func (a *Commands) publishTLSHost(ctx context.Context, c *client.Client, zoneName, host string, h zone.TLSHost, isRenewal bool, f publishcmd.ChangeFlags) error {
 	op, err := tlsOperation(host, h)
 	if err != nil {
 		return err
 	}
+	op.Renewal = isRenewal
 	w := a.NewChangeWait(c, f.Limit)
 	w.NeedsNode = true // nobody reads a hook's output unless it fails
 	err = w.Publish(ctx, zoneName, op, kinds.TLSHost.Title(Absolute(zoneName, host)), f)
