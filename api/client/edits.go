@@ -48,7 +48,7 @@ type PoolTLSEdit struct {
 
 // EditResult is the outcome of an Edit. It has no change, plan or refusal if the edit is live already.
 type EditResult struct {
-	Change  *Change       `json:"change,omitzero" doc:"The change in the queue. A retry with the same Idempotency-Key returns only this."`
+	Change  *Change       `json:"change,omitzero" doc:"The change in the queue. Without check_first, a retry with the same Idempotency-Key returns only this."`
 	Plan    *Plan         `json:"plan,omitzero" doc:"What a dry run would publish."`
 	Refusal *ChangeReason `json:"refusal,omitzero" doc:"Why the edit of a dry run would be refused, whatever its author accepts."`
 	Drafts  []string      `json:"drafts,omitempty" doc:"The parts whose saved edits conflict with the edit of a dry run, as a discard takes them."`

@@ -60,19 +60,25 @@ type checkedError struct {
 func (e *checkedError) Unwrap() error { return e.error }
 
 func (h *Handler) checkAndPublish(c *call, e liveedit.Edit, o liveedit.Options) (*client.EditResult, error) {
-	checked, err := h.plane.LiveEdits().CheckAndPublish(c.r.Context(), c.principal, e, o)
 	out := new(client.EditResult)
-	if checked.DryRun != nil {
-		out = h.editResultOf(c, *checked.DryRun)
+	describe := func(dryRun liveedit.Result) ([]byte, error) {
+		out = h.editResultOf(c, dryRun)
+		return model.Encode(out)
 	}
-	switch {
-	case err != nil && checked.DryRun != nil && checked.Sent != nil:
+	sent, err := h.plane.LiveEdits().CheckAndPublish(c.r.Context(), c.principal, e, o, describe)
+	if sent == nil {
+		return out, err
+	}
+	if len(sent.Answer) > 0 { // this is a retry, and the edit was checked in the first attempt
+		out = new(client.EditResult)
+		if err := json.Unmarshal(sent.Answer, out); err != nil {
+			return nil, err
+		}
+	}
+	if err != nil {
 		return nil, &checkedError{error: err, dryRun: out}
-	case err != nil:
-		return nil, err
-	case checked.Sent != nil:
-		out.Change, out.Revocable = c.submitted(checked.Sent.ChangeResult), changeOf(checked.Sent.Revocable)
 	}
+	out.Change, out.Revocable = c.submitted(sent.ChangeResult), changeOf(sent.Revocable)
 	return out, nil
 }
 

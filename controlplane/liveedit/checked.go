@@ -1,6 +1,7 @@
 package liveedit
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -14,42 +15,41 @@ import (
 // author sees the plan first, and the second request has its whole timeout.
 const maxCheckTime = 5 * time.Second
 
-// Checked is the outcome of [Publisher.CheckAndPublish].
-type Checked struct {
-	// DryRun is nil if that has failed. It has no plan if an earlier attempt of the request has published the edit.
-	DryRun *Result
-	// Sent is nil unless the edit was submitted. It is also set with the error of a submission.
-	Sent *Result
-}
+// maxAnswer does the same for the size in bytes of the dry run's description, which is stored with the change.
+const maxAnswer = 64 << 10
 
 // CheckAndPublish makes the dry run of an edit. Unless that needs the author's attention, it then publishes
 // the edit on the dry run's base. So a refusal or a missing consent leaves no change in the history.
-func (s *Publisher) CheckAndPublish(ctx context.Context, p model.Principal, e Edit, o Options) (out Checked, _ error) {
+//
+// describe gets a successful dry run, and returns its form for the client. If the response is lost, a retry
+// cannot repeat the dry run, and gets that form in sent.Answer. sent is nil unless the edit was submitted.
+// It is also set with the error of a submission.
+func (s *Publisher) CheckAndPublish(
+	ctx context.Context, p model.Principal, e Edit, o Options, describe func(Result) ([]byte, error),
+) (sent *Result, _ error) {
 	terms, err := termsOf(p, e, o)
 	if err != nil {
-		return out, err
+		return nil, err
 	}
 	checking := terms
 	checking.DryRun, checking.SubmitsNext = true, true
 	began := time.Now()
 	dryRun, err := s.publish(ctx, p, e, o.Base, checking)
+	if err == nil {
+		terms.Answer, err = describe(dryRun)
+	}
 	isAwaited := ctx.Err() == nil && time.Since(began) < maxCheckTime
-	if err == nil && isAwaited && dryRun.admits(o.Accept) {
-		sent, err := s.publish(ctx, p, e, &dryRun.Base, terms)
-		return Checked{DryRun: &dryRun, Sent: &sent}, err
+	if err == nil && isAwaited && len(terms.Answer) <= maxAnswer && dryRun.admits(o.Accept) {
+		res, err := s.publish(ctx, p, e, &dryRun.Base, terms)
+		return &res, err
 	}
 
 	// The obstacle may be an earlier attempt of this request, whose response was lost.
 	earlier, lookupErr := s.Changes.Earlier(ctx, p, terms)
-	switch {
-	case earlier.Replayed:
-		// That attempt has used up the plan, and may conflict with this one. The edit's subject is still known.
-		subject := Result{Zone: dryRun.Zone, Base: dryRun.Base, Site: dryRun.Site, Warnings: dryRun.Warnings}
-		return Checked{DryRun: &subject, Sent: &Result{ChangeResult: earlier}}, lookupErr
-	case err != nil:
-		return out, err
+	if earlier.Replayed {
+		return &Result{ChangeResult: earlier}, lookupErr
 	}
-	return Checked{DryRun: &dryRun}, lookupErr
+	return nil, cmp.Or(err, lookupErr)
 }
 
 // admits reports whether a dry run has found something to publish, which needs no further consent.

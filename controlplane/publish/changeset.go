@@ -37,6 +37,8 @@ type ChangeOptions struct {
 	Input any
 	// ChecksDrafts is that of change.Request.
 	ChecksDrafts bool
+	// Answer is stored with the change, for the retries of its request.
+	Answer []byte
 	// Losses holds the effects that the caller has found in the request.
 	Losses []evidence.ImpactEffect
 }
@@ -56,6 +58,7 @@ type ChangeResult struct {
 	Impact   *rollout.Impact // set for a dry run, if the store supports previews
 	Repeats  zone.Name       // set by a dry run, if the caller may not repeat an edit of this zone
 	Replayed bool            // an earlier request with the same idempotency key made the change
+	Answer   []byte          // the ChangeOptions.Answer of that request
 }
 
 // Submit runs operations on both the live and the saved zone, and leaves other drafts pending. It
@@ -155,6 +158,7 @@ func (s *Changes) Send(ctx context.Context, p model.Principal, c *change.Change,
 	c.Safe, c.Accept = !o.AcceptDisruption || len(o.Accept) > 0, o.Accept
 	c.Method = rollout.EncodeRequest(&rollout.RolloutRequest{Override: o.Override})
 	c.ChecksDrafts = o.ChecksDrafts
+	c.Content.Answer = o.Answer
 	if o.DryRun {
 		res, err = s.dryRun(ctx, p, c, o.SubmitsNext)
 		res.addLosses(o.Losses)
@@ -197,7 +201,12 @@ func (s *Changes) Earlier(ctx context.Context, p model.Principal, o ChangeOption
 	if stored == nil || err != nil {
 		return res, err
 	}
-	return s.resultOf(ctx, p, stored, true)
+	if err := s.queue.loadContent(ctx, stored); err != nil {
+		return res, err
+	}
+	res, err = s.resultOf(ctx, p, stored, true)
+	res.Answer = stored.Content.Answer
+	return res, err
 }
 
 // resultOf returns the receipt of a submitted change, or the reason why it has failed.

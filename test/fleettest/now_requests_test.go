@@ -1,6 +1,8 @@
 package fleettest_test
 
 import (
+	"context"
+	"encoding/json/v2"
 	"errors"
 	"io"
 	"net/http"
@@ -42,6 +44,41 @@ func (f fleet) countChanges() int {
 	page, err := c.Changes(f.t.Context(), client.ChangeOptions{})
 	f.Must(nil, err)
 	return len(page.Items)
+}
+
+func TestRetryOfNowReturnsItsDryRun(t *testing.T) {
+	withSharedWiki(t, func(w sharedWiki) {
+		edits := &editTransport{RoundTripper: w.HTTP.Transport, toLose: 1}
+		command := "site add new.example.com --no-tls --now --json --origin " + w.Origin("new")
+		exit, output := w.ann.attempt(w.t.Context(), command, func(env *cli.Env) { env.Transport, env.Stderr = edits, io.Discard })
+		var got client.EditResult
+		w.Must(nil, json.Unmarshal([]byte(output), &got))
+		if exit != 0 || edits.sent != 2 || got.Change == nil || got.Plan == nil || got.Plan.Changes == 0 || got.Access == "" {
+			w.t.Errorf("exit code %d after %d requests:\n%s", exit, edits.sent, output)
+		}
+	})
+}
+
+// interruptingWriter stands for a person who presses Ctrl-C at the first output.
+type interruptingWriter context.CancelFunc
+
+func (interrupt interruptingWriter) Write(p []byte) (int, error) {
+	interrupt()
+	return len(p), nil
+}
+
+func TestTerminalGetsThePlanBeforeAnythingIsQueued(t *testing.T) {
+	withSharedWiki(t, func(w sharedWiki) {
+		before := w.countChanges()
+		ctx, interrupt := context.WithCancel(w.t.Context())
+		defer interrupt()
+		exit, output := w.ann.attempt(ctx, headerNow, func(env *cli.Env) {
+			env.Stdout, env.StderrIsTerminal = interruptingWriter(interrupt), true
+		})
+		if made := w.countChanges() - before; exit == 0 || made != 0 {
+			w.t.Errorf("exit code %d and %d changes:\n%s", exit, made, output)
+		}
+	})
 }
 
 func TestNowIsOneRequest(t *testing.T) {

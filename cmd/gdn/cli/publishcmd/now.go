@@ -134,6 +134,10 @@ func (n *nowEdit) preview(ctx context.Context) error {
 	request := n.edit
 	// A pause must work with an older control plane, which would reject check_first.
 	request.CheckFirst = !n.edit.DryRun && cmdutil.NeedsAdmission(n.a.Command)
+	hasTerminal := n.a.ReadSecret != nil || n.a.StderrIsTerminal
+	if hasTerminal { // until the plan is printed, Ctrl-C must leave everything as it was
+		request.CheckFirst = false
+	}
 	request.DryRun = !request.CheckFirst
 	result, err := n.c.PublishEdit(ctx, request)
 	if refusal := cmdutil.RefusalOf(err); refusal.DryRun != nil {
