@@ -316,6 +316,7 @@ func TestQuirksOfAuthenticatorsAreAccepted(t *testing.T) {
 		return `{"clientExtensionResults":` + extensions + "," + response[1:]
 	}
 	key, account := newAuthenticator(), p.redeem(p.addAnn("viewer")).get("/account")
+	key.IsUnsorted = true
 	account.submit("passkey", "credential", with(`{"credProps":{"rk":true}}`, key.create(account))).want(303)
 	entrance := p.localVisitor().get("/sign-in")
 	entrance.submit("passkey", "credential", with(`{"appid":false}`, key.sign(entrance, entrance.passkeyOptions().Challenge))).want(303)

@@ -21,6 +21,9 @@ import (
 var errNoPasskeys = problem(http.StatusConflict, "Passkeys need HTTPS and a host name with a dot, such as edge.example.com, or the address localhost. "+
 	"Ask an operator to give the console such an address, and to set GUARDYN_CONSOLE_URL.")
 
+// anyKeyOrder admits the authenticators that do not sort the keys of their CBOR maps.
+var anyKeyOrder = protocol.WithResponsePolicy(protocol.ResponsePolicy{AllowNonCanonicalKeyOrder: true})
+
 // origin returns the scheme and host at which browsers reach the console.
 func (r *request) origin() string {
 	return cmp.Or(r.server.config.origin(), pick(r.newCookie("").Secure, "https://", "http://")+r.Host)
@@ -153,7 +156,7 @@ func (r *request) refusePasskey(cause error) error {
 
 // addPasskey completes a registration.
 func (r *request) addPasskey(name string) error {
-	response, err := protocol.ParseCredentialCreationResponseBytes([]byte(r.PostForm.Get("credential")))
+	response, err := protocol.ParseCredentialCreationResponseBytes([]byte(r.PostForm.Get("credential")), anyKeyOrder)
 	if err != nil {
 		return r.refusePasskey(err)
 	}
@@ -184,7 +187,7 @@ func (r *request) addPasskey(name string) error {
 
 // passkeySession completes a sign-in, and returns the secret of its session.
 func (r *request) passkeySession() (string, error) {
-	response, err := protocol.ParseCredentialRequestResponseBytes([]byte(r.PostForm.Get("credential")))
+	response, err := protocol.ParseCredentialRequestResponseBytes([]byte(r.PostForm.Get("credential")), anyKeyOrder)
 	if err != nil {
 		return "", r.refusePasskey(err)
 	}
