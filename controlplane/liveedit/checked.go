@@ -39,7 +39,8 @@ func (s *Publisher) CheckAndPublish(
 		terms.Answer, err = describe(dryRun)
 	}
 	isAwaited := ctx.Err() == nil && time.Since(began) < maxCheckTime
-	if err == nil && isAwaited && len(terms.Answer) <= maxAnswer && dryRun.admits(o.Accept) {
+	mayFollow := isAwaited && len(terms.Answer) <= maxAnswer // otherwise the client sends a second request
+	if err == nil && mayFollow && dryRun.admits(o.Accept) {
 		res, err := s.publish(ctx, p, e, &dryRun.Base, terms)
 		return &res, err
 	}
