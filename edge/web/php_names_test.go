@@ -13,6 +13,7 @@ import (
 // namesRig serves the same pages from a PHP application, an origin or a directory.
 type namesRig struct {
 	*node
+	root          string
 	t             *testing.T
 	php, origin   func(...func(*zone.Zone)) *zone.Zone
 	files         func(fallback string, edits ...func(*zone.Zone)) *zone.Zone // with clean URLs
@@ -27,7 +28,7 @@ func startNamesRig(t *testing.T) *namesRig {
 	service := listenUntilCleanup(t, "tcp", "127.0.0.1:0")
 	go http.Serve(service, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))
 	return &namesRig{
-		node: startNode(t, allowFiles(root)), t: t, refusesAnyone: service.Addr().String(),
+		node: startNode(t, allowFiles(root)), t: t, root: root, refusesAnyone: service.Addr().String(),
 		php: func(edits ...func(*zone.Zone)) *zone.Zone {
 			return phpZone(fpm, zone.PHP{Root: root, Scripts: []string{"/lib", "/cron"}, Static: []string{"/static"}}, edits...)
 		},

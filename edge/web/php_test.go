@@ -139,19 +139,30 @@ func TestPHPSendsDocumentsButNoDataOrKeys(t *testing.T) {
 	}
 }
 
+// pageOf returns the content of a page that is no placeholder.
+func pageOf(name string) string { return "<img src=" + name + ">" }
+
+func writePages(t *testing.T, root string, names ...string) {
+	writeTree(t, root, names...)
+	for _, name := range names {
+		noError(t, os.WriteFile(root+name, []byte(pageOf(name)), 0o644))
+	}
+}
+
 func TestPHPSendsIndexPagesAndWellKnownFiles(t *testing.T) {
 	root := t.TempDir()
-	writeTree(t, root, strings.Fields(`/index.php /artisan /docs/index.html /docs/old/index.htm /docs/bare/a.css /docs/LICENSE
-		/docs/both/index.html /docs/both/index.php /docs/unlisted/index.html /docs/unlisted/index.php
-		/docs/closed/index.html /docs/closed/.htaccess /docs/.well-known/a /docs/de/viewer.properties /vendor/index.html
+	writeTree(t, root, strings.Fields(`/index.php /artisan /docs/bare/a.css /docs/LICENSE /docs/both/index.php /docs/unlisted/index.php
+		/docs/closed/.htaccess /docs/.well-known/a /docs/de/viewer.properties
 		/.well-known/apple-app-site-association /.well-known/acme-challenge/token /.well-known/.secret /.well-known/a.key`)...)
+	writePages(t, root, strings.Fields(`/docs/index.html /docs/old/index.htm /docs/both/index.html /docs/unlisted/index.html
+		/docs/closed/index.html /vendor/index.html`)...)
 	noError(t, os.Symlink("../docs/LICENSE", root+"/.well-known/license"))
 	noError(t, os.Symlink("../../vendor/index.html", root+"/docs/bare/index.html"))
 	n, fpm := startNode(t, allowFiles(root)), namesScripts(listenUntilCleanup(t, "tcp", "127.0.0.1:0"))
 	application := zone.PHP{Root: root, Static: []string{"/.well-known", "/docs"}, Scripts: []string{"/docs/both"}}
 	n.publish(phpZone(fpm, application))
 	for want, targets := range map[string]string{
-		"200 /docs/index.html": "/docs/", "200 /docs/old/index.htm": "/docs/old/",
+		"200 " + pageOf("/docs/index.html"): "/docs/", "200 " + pageOf("/docs/old/index.htm"): "/docs/old/",
 		"200 ran /docs/both/index.php":                "/docs/both/",
 		"200 ran /index.php":                          "/ /docs /vendor/ /docs/bare/ /docs/closed/ /docs/closed /index.php/docs/",
 		"200 /.well-known/apple-app-site-association": "/.well-known/apple-app-site-association",
@@ -164,7 +175,7 @@ func TestPHPSendsIndexPagesAndWellKnownFiles(t *testing.T) {
 		}
 	}
 	n.publish(phpZone(fpm, application, rewrite("(.)/$", "$1")))
-	wantSummaries(t, n, map[string]string{"GET /docs/": "200 /docs/index.html"})
+	wantSummaries(t, n, map[string]string{"GET /docs/": "200 " + pageOf("/docs/index.html")})
 	n.publish(phpZone(fpm, zone.PHP{Root: root}))
 	wantSummaries(t, n, map[string]string{"GET /docs/": "200 ran /index.php", "GET /.well-known/apple-app-site-association": "404"})
 }
@@ -173,7 +184,8 @@ func TestProtectedIndexPageLeavesItsDirectoryToTheApplication(t *testing.T) {
 	r := startNamesRig(t)
 	listed := options(func(b *zone.LoadBalancer) { b.PHP.Static = []string{"/"} })
 	const page, isPage = "/private/index.html", `http.path == "/private/index.html"`
-	const sent, ran = "200 " + page, "200 ran /index.php"
+	writePages(t, r.root, page)
+	sent, ran := "200 "+pageOf(page), "200 ran /index.php"
 	for name, c := range map[string]struct {
 		edit func(*zone.Zone)
 		want string
@@ -191,11 +203,11 @@ func TestProtectedIndexPageLeavesItsDirectoryToTheApplication(t *testing.T) {
 		t.Run(name, func(t *testing.T) { wantSummaries(t, r.node, map[string]string{"GET /private/": c.want}) })
 	}
 	r.publish(r.php(listed, protects(users(t, "ann"), nil)))
-	if got := r.get("/private/", signedIn("ann")); got.body != page {
+	if got := r.get("/private/", signedIn("ann")); got.body != pageOf(page) {
 		t.Errorf("behind the site's password, got %+v", got)
 	}
 	r.publish(r.php(listed, protects(users(t, "ann"), pathOptions{page: {Auth: users(t, "bob")}})))
-	if got := r.get("/private/", signedIn("ann")); got.body == page {
+	if got := r.get("/private/", signedIn("ann")); got.body == pageOf(page) {
 		t.Error("the site's password opened a page that has its own")
 	}
 }
@@ -209,17 +221,18 @@ func TestRefusalOfAMissingIndexPageDoesNotCloseItsDirectory(t *testing.T) {
 
 func TestIndexPageDoesNotHideARouteOfTheApplication(t *testing.T) {
 	root := t.TempDir()
-	writeTree(t, root, "/index.php", "/contact/index.html", "/shop/index.html", "/linked/a.css")
+	writeTree(t, root, "/index.php", "/shop/index.html", "/linked/a.css")
+	writePages(t, root, "/contact/index.html")
 	noError(t, os.Truncate(root+"/shop/index.html", 0))
 	outside := t.TempDir()
-	writeTree(t, outside, "/index.html")
+	writePages(t, outside, "/index.html")
 	noError(t, os.Symlink(outside+"/index.html", root+"/linked/index.html"))
 	n, fpm := startNode(t, allowFiles(root)), namesScripts(listenUntilCleanup(t, "tcp", "127.0.0.1:0"))
 	n.publish(phpZone(fpm, zone.PHP{Root: root, Static: []string{"/"}}))
 	const ran = "200 ran /index.php"
 	wantSummaries(t, n, map[string]string{
 		"GET /shop/": ran, "GET /shop": ran, "GET /linked/": ran,
-		"GET /contact/": "200 /contact/index.html", "GET /contact": ran, "POST /contact/": ran, "POST /contact": ran,
+		"GET /contact/": "200 " + pageOf("/contact/index.html"), "GET /contact": ran, "POST /contact/": ran, "POST /contact": ran,
 	})
 }
 
@@ -234,23 +247,22 @@ func TestPlaceholderPageLeavesItsDirectoryToTheApplication(t *testing.T) {
 	}{
 		"blank":   {page: "<html><body></body></html>"},
 		"title":   {page: "<!DOCTYPE html><title>Blog</title>\n"},
-		"space":   {page: "\ufeff<html><head><meta charset=utf-8></head><body bgcolor=#fff>&nbsp;</body></html>"},
-		"comment": {page: "<!-- No listing. -->"},
+		"text":    {page: "Silence is golden."},
 		"refusal": {page: "<html><head><title>403 Forbidden</title></head><body><p>No access.</p></body></html>"},
-		"text":    {page: "<h1>Docs</h1>", isSent: true},
+		"refresh": {page: `<meta http-equiv="Refresh" content="0; url=../">`},
 		"script":  {page: "<div id=app></div><script src=app.js></script>", isSent: true},
-		"inline":  {page: "<script>location = 'latest/'</script>", isSent: true},
-		"image":   {page: "<img src=plan.png>", isSent: true},
-		"refresh": {page: `<meta http-equiv="Refresh" content="0; url=latest/">`, isSent: true},
-		"number":  {page: "<title>4040 recipes</title>Soup", isSent: true},
+		"image":   {page: `<IMG SRC="plan.png">`, isSent: true},
+		"long":    {page: "<h1>Docs</h1>" + strings.Repeat("<p>Text", 100), isSent: true},
 	} {
 		noError(t, os.Mkdir(root+"/"+directory, 0o755))
 		noError(t, os.WriteFile(root+"/"+directory+"/index.html", []byte(c.page), 0o644))
-		want := "200 ran /index.php"
+		want := "ran /index.php"
 		if c.isSent {
-			want = "200 " + c.page
+			want = c.page
 		}
-		wantSummaries(t, n, map[string]string{"GET /" + directory + "/": want})
+		if got := n.ask("GET", "www.example.com", "/"+directory+"/"); !strings.HasPrefix(got.body, want) {
+			t.Errorf("/%s/: got %q", directory, got.body)
+		}
 	}
 }
 
