@@ -34,7 +34,7 @@ type Operation struct {
 	Value    jsontext.Value `json:"value,omitzero" doc:"The object, in the form that it has in a zone's exported configuration."`
 	If       *Precondition  `json:"if,omitzero" doc:"What the item must be before the operation."`
 
-	Renewal bool `json:"renewal,omitzero" doc:"The tls_host is only meant to renew an uploaded certificate, so replacing a managed one needs consent."`
+	KeepManaged bool `json:"keep_managed,omitzero" doc:"Require consent if this tls_host would replace a managed certificate. Set it in a renewal hook."`
 }
 
 // Precondition describes the expected state of an item. It is compared with the live zone, or with

@@ -104,7 +104,7 @@ func opTextsOf(ops []client.Operation) (texts []change.OpText) {
 		condition := model.Given(op.If, client.Precondition{})
 		texts = append(texts, change.OpText{
 			Action: change.Action(op.Op), Kind: op.Kind, Name: op.Name, Type: op.Type, Contents: op.Contents,
-			TTL: op.TTL, ZeroTTL: op.ZeroTTL, Proxied: op.Proxied, Value: op.Value, IsRenewal: op.Renewal,
+			TTL: op.TTL, ZeroTTL: op.ZeroTTL, Proxied: op.Proxied, Value: op.Value, KeepManaged: op.KeepManaged,
 			IfExists: condition.Exists, IfContents: condition.Contents, IfValue: condition.Value,
 		})
 	}

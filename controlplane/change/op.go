@@ -37,8 +37,8 @@ type Op struct {
 	Keep bool `json:"keep,omitzero"`
 	// Merge lets an object differ from IfValue in the fields that the operation does not change. They stay.
 	Merge bool `json:"merge,omitzero"`
-	// IsRenewal marks an upload that is not meant to end a host's management. It is checked on submission.
-	IsRenewal bool `json:"-"`
+	// KeepManaged means that replacing a managed certificate needs consent. Only the submission checks that.
+	KeepManaged bool `json:"-"`
 	// The item must meet these conditions, if they are set.
 	IfExists *bool  `json:"if_exists,omitzero"`
 	IfValue  *Value `json:"if_value,omitzero"`
@@ -73,18 +73,18 @@ func (op Op) If(v Value) Op {
 
 // OpText is an operation as a client writes it.
 type OpText struct {
-	Action     Action
-	Kind       string // an object kind's ID; empty or "records" for a record set
-	Name, Type string
-	Contents   []string
-	TTL        *uint32
-	ZeroTTL    bool
-	Proxied    *bool
-	Value      []byte
-	IsRenewal  bool
-	IfExists   *bool
-	IfContents []string
-	IfValue    []byte
+	Action      Action
+	Kind        string // an object kind's ID; empty or "records" for a record set
+	Name, Type  string
+	Contents    []string
+	TTL         *uint32
+	ZeroTTL     bool
+	Proxied     *bool
+	Value       []byte
+	KeepManaged bool
+	IfExists    *bool
+	IfContents  []string
+	IfValue     []byte
 }
 
 // RecordsKind is the kind of a record set in the API.
@@ -110,7 +110,7 @@ func ParseOps(apex zone.Name, texts []OpText) ([]Op, error) {
 		if t.Kind == "" || t.Kind == RecordsKind {
 			parse = t.parseRecords
 		}
-		ops[i] = Op{Action: t.Action, IfExists: t.IfExists, IsRenewal: t.IsRenewal}
+		ops[i] = Op{Action: t.Action, IfExists: t.IfExists, KeepManaged: t.KeepManaged}
 		if err := parse(apex, &ops[i]); err != nil {
 			problems = append(problems, &model.Problem{
 				Zone: apex.String(), Object: fmt.Sprintf("operation %d", i+1), Code: "malformed", Message: err.Error(),

@@ -13,7 +13,7 @@ import (
 type Upload struct {
 	Host zone.Name
 	zone.TLSHost
-	IsRenewal bool // see Op
+	KeepManaged bool // replacing a managed certificate needs consent
 }
 
 // UploadOf returns c's upload, if that is its only operation. c.Content must be loaded.

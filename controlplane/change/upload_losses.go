@@ -21,7 +21,7 @@ func UploadsIn(ops []Op) (uploads []Upload, _ error) {
 		}
 		for host, h := range z.TLSHosts.All() {
 			if h.Certificate != "" {
-				uploads = append(uploads, Upload{Host: host, TLSHost: h, IsRenewal: op.IsRenewal})
+				uploads = append(uploads, Upload{Host: host, TLSHost: h, KeepManaged: op.KeepManaged})
 			}
 		}
 	}
@@ -42,15 +42,26 @@ func UploadLoss(live *zone.Zone, u Upload, isIssued bool) (_ evidence.ImpactEffe
 
 	if old.Managed && !u.Managed {
 		// A host that has no certificate yet loses nothing.
-		isLoss := u.IsRenewal && (isIssued || len(served) > 0)
+		isLoss := u.KeepManaged && (isIssued || len(served) > 0)
 		after += ", without automatic renewal"
 		return evidence.Loss(evidence.CodeEndsManagement, apex, host, "a managed certificate", after, u.Certificate), isLoss
 	}
 
-	// An earlier expiry does not count if the upload was issued later, as when a CA shortens its lifetimes.
-	if len(served) == 0 || !offered[0].NotAfter.Before(served[0].NotAfter) || offered[0].NotBefore.After(served[0].NotBefore) {
+	if !IsOlderUpload(u.TLSHost, old) {
 		return evidence.ImpactEffect{}, false
 	}
 	before := "a newer certificate, valid until " + served[0].NotAfter.UTC().Format(time.DateOnly)
 	return evidence.Loss(evidence.CodeOlderCertificate, apex, host, before, after, old.Certificate, u.Certificate), true
+}
+
+// IsOlderUpload reports whether next expires before old. That does not count if it was issued later, as when
+// a CA shortens its lifetimes, or if it replaces a managed certificate, whose upload is only a fallback.
+func IsOlderUpload(next, old zone.TLSHost) bool {
+	offered, _ := certfile.Certificates([]byte(next.Certificate))
+	served, _ := certfile.Certificates([]byte(old.Certificate))
+	endsManagement := old.Managed && !next.Managed
+	if endsManagement || len(offered) == 0 || len(served) == 0 {
+		return false
+	}
+	return offered[0].NotAfter.Before(served[0].NotAfter) && !offered[0].NotBefore.After(served[0].NotBefore)
 }

@@ -15,15 +15,16 @@ import (
 // author sees the plan first, and the second request has its whole timeout.
 const maxCheckTime = 5 * time.Second
 
-// maxAnswer does the same for the size in bytes of the dry run's description, which is stored with the change.
+// maxAnswer limits the size in bytes of a dry run's result that is stored with the change. After a larger
+// one, the client submits the edit in a second request.
 const maxAnswer = 64 << 10
 
 // CheckAndPublish makes the dry run of an edit. Unless that needs the author's attention, it then publishes
 // the edit on the dry run's base. So a refusal or a missing consent leaves no change in the history.
 //
-// describe gets a successful dry run, and returns its form for the client. If the response is lost, a retry
-// cannot repeat the dry run, and gets that form in sent.Answer. sent is nil unless the edit was submitted.
-// It is also set with the error of a submission.
+// describe encodes the result of a successful dry run for the response. If that response is lost, a retry
+// cannot repeat the dry run, so it gets the same bytes in sent.Answer. sent is nil unless the edit was
+// submitted. It is also set with the error of a submission.
 func (s *Publisher) CheckAndPublish(
 	ctx context.Context, p model.Principal, e Edit, o Options, describe func(Result) ([]byte, error),
 ) (sent *Result, _ error) {
@@ -39,7 +40,7 @@ func (s *Publisher) CheckAndPublish(
 		terms.Answer, err = describe(dryRun)
 	}
 	isAwaited := ctx.Err() == nil && time.Since(began) < maxCheckTime
-	mayFollow := isAwaited && len(terms.Answer) <= maxAnswer // otherwise the client sends a second request
+	mayFollow := isAwaited && len(terms.Answer) <= maxAnswer
 	if err == nil && mayFollow && dryRun.admits(o.Accept) {
 		res, err := s.publish(ctx, p, e, &dryRun.Base, terms)
 		return &res, err

@@ -87,9 +87,15 @@ func TestIntegrationReleasedControlPlaneRenewsCertificates(t *testing.T) {
 	t.Parallel()
 	released, _, _ := mixedFleet(t, lastRelease.binary(t), lastRelease.binary(t))
 	g := released.using(current(t))
+	const hook = "tls add example.com www.example.com --cert cert.pem --key key.pem --publish --timeout 10m"
+	g.run("tls add example.com www.example.com --managed") // it has no certificate to lose
 	for _, years := range []int{100, 200} {
 		writeCertificateFor(t, g.dir, years)
-		g.run("tls add example.com www.example.com --cert cert.pem --key key.pem --publish --timeout 10m")
+		g.run(hook)
+	}
+	writeCertificateFor(t, g.dir, 150)
+	if out, err := g.try(hook); err == nil || !strings.Contains(out+err.Error(), upgradeFirst) {
+		t.Errorf("an older certificate: got %v\n%s", err, out)
 	}
 	if status := decode[object](t, g.run("status --json")); status["has_unpublished_changes"] != false {
 		t.Errorf("the renewal is not live: %v", status)

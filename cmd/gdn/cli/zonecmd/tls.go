@@ -77,13 +77,14 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 			guardsManaged := err == nil && saved.Managed && !force
 			hasFallback := guardsManaged && saved.Certificate != ""
 			isFallback := hasFallback && sameCertificate(*saved, host)
-			if hasFallback && f.publish && !isFallback {
-				isIssued, err := hasIssuedCertificate(cmd.Context(), c, args[0], name)
+			var isIssued bool
+			if guardsManaged && f.publish && !isFallback {
+				isIssued, err = hasIssuedCertificate(cmd.Context(), c, args[0], name)
 				if err != nil {
 					return err
 				}
 				// Until the first issue, nodes serve the fallback, and only an upload can renew it.
-				isFallback = !isIssued
+				isFallback = hasFallback && !isIssued
 			}
 			// A hook must not publish a colleague's draft that makes the host managed.
 			if isFallback && (!f.publish || isPublished(cmd.Context(), c, args[0], args[1], *saved)) {
@@ -97,8 +98,9 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 			maySkip := f.publish && isSaved && !a.JSON
 			isServed := maySkip && nodesServe(cmd.Context(), c, args[0], args[1], host)
 			if f.publish && !isServed {
-				isRenewal := guardsManaged && !host.Managed
-				return a.publishUpload(cmd.Context(), c, args[0], args[1], host, isRenewal, f.ChangeFlags)
+				hasManagedCertificate := hasFallback || isIssued
+				u := upload{next: host, saved: saved, replacesManaged: hasManagedCertificate && !host.Managed}
+				return a.publishUpload(cmd.Context(), c, args[0], args[1], u, f.ChangeFlags)
 			}
 			a.noteFallback(name, host)
 			if isSaved {

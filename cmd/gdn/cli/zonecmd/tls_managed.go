@@ -38,7 +38,11 @@ func (a *Commands) withManagedFlags(add *cobra.Command, f *recordPublishFlags) *
 			return err
 		}
 		if f.publish {
-			return a.publishTLSHost(cmd.Context(), c, args[0], args[1], h, false, f.ChangeFlags)
+			op, err := tlsOperation(args[1], h)
+			if err != nil {
+				return err
+			}
+			return a.publishTLSHost(cmd.Context(), c, args[0], op, h.Managed, f.ChangeFlags)
 		}
 		saved, _, err := c.PutTLSHost(cmd.Context(), args[0], args[1], h, client.WriteOptions{})
 		if err == nil && a.JSON {

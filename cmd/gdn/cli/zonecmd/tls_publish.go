@@ -26,14 +26,31 @@ func tlsOperation(host string, h zone.TLSHost) (client.Operation, error) {
 	return client.Operation{Op: "set", Kind: kinds.TLSHost.ID, Name: host, Value: value}, err
 }
 
-// publishUpload publishes the certificate next. isRenewal is [client.Operation.Renewal].
-func (a *Commands) publishUpload(ctx context.Context, c *client.Client, zoneName, host string, next zone.TLSHost, isRenewal bool, f publishcmd.ChangeFlags) error {
+// An upload is a certificate to publish.
+type upload struct {
+	next  zone.TLSHost
+	saved *zone.TLSHost // nil for a new host
+	// replacesManaged means that next would replace a managed certificate without --force.
+	replacesManaged bool
+}
+
+func (a *Commands) publishUpload(ctx context.Context, c *client.Client, zoneName, host string, u upload, f publishcmd.ChangeFlags) error {
 	name := Absolute(zoneName, host)
-	a.noteFallback(name, next)
+	a.noteFallback(name, u.next)
 	if !a.JSON {
-		a.Printf("%s: uploading %s\n", name, uploadEnd(next))
+		a.Printf("%s: uploading %s\n", name, uploadEnd(u.next))
 	}
-	return a.publishTLSHost(ctx, c, zoneName, host, next, isRenewal, f)
+	op, err := tlsOperation(host, u.next)
+	if err != nil {
+		return err
+	}
+	// An ordinary renewal needs no check, so it also works before the control plane is upgraded.
+	isOlder := u.saved != nil && change.IsOlderUpload(u.next, *u.saved)
+	if !f.AcceptDisruption && (isOlder || u.replacesManaged) {
+		c = c.RequireAdmission()
+		op.KeepManaged = u.replacesManaged
+	}
+	return a.publishTLSHost(ctx, c, zoneName, op, u.next.Managed, f)
 }
 
 // noteFallback explains an upload that leaves its host managed.
@@ -64,19 +81,14 @@ func isPublished(ctx context.Context, c *client.Client, zoneName, host string, h
 }
 
 // publishTLSHost publishes one TLS host as a change set.
-func (a *Commands) publishTLSHost(ctx context.Context, c *client.Client, zoneName, host string, h zone.TLSHost, isRenewal bool, f publishcmd.ChangeFlags) error {
-	op, err := tlsOperation(host, h)
-	if err != nil {
-		return err
-	}
-	op.Renewal = isRenewal
+func (a *Commands) publishTLSHost(ctx context.Context, c *client.Client, zoneName string, op client.Operation, isManaged bool, f publishcmd.ChangeFlags) error {
 	w := a.NewChangeWait(c, f.Limit)
 	w.NeedsNode = true // nobody reads a hook's output unless it fails
-	err = w.Publish(ctx, zoneName, op, kinds.TLSHost.Title(Absolute(zoneName, host)), f)
+	err := w.Publish(ctx, zoneName, op, kinds.TLSHost.Title(Absolute(zoneName, op.Name)), f)
 	if !a.Now && cmdutil.RefusalOf(err).Code == change.CodeRolledBack && len(publishcmd.StoppingEffects(err).Effects) == 0 {
 		return cmdutil.Hint(cmdutil.RefusalOf(err), "get a new certificate, or have an operator repeat this command with --accept-rolled-back")
 	}
-	if err == nil && h.Managed && !a.JSON {
+	if err == nil && isManaged && !a.JSON {
 		a.Notef("note: the certificate is ordered separately; gdn tls status shows its state\n")
 	}
 	return err
