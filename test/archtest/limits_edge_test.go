@@ -18,6 +18,7 @@ var elsewhere = map[string]string{
 	"edge/alias":           "maxFileSize maxRefresh maxRetry maxUnusedAge",
 	"edge/originaddr":      "maxFailures",
 	"edge/releases":        "maxEarlier maxStateSize",
+	"edge/phproot":         "maxPlaceholder", // docs/guide/php.md
 	"edge/web":             "maxFetches maxTold maxWrite",
 
 	"edge/safeguard/filesample": "maxFiles maxDirectories maxEntries maxListed",
