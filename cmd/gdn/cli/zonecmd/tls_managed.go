@@ -20,13 +20,13 @@ func (a *Commands) withManagedFlags(add *cobra.Command, f *recordPublishFlags) *
 	var h zone.TLSHost
 	add.Flags().BoolVar(&h.Managed, "managed", false, "obtain and renew the certificate automatically with ACME")
 	add.Flags().StringVar(&h.Challenge, "challenge", "", "with --managed, the challenge `TYPE`: http-01 or dns-01 (default: dns-01 only for wildcards)")
-	upload := add.RunE
+	runUpload := add.RunE
 	add.RunE = func(cmd *cobra.Command, args []string) error {
 		if !h.Managed {
 			if h.Challenge != "" {
 				return cmdutil.Usagef(cmd, "--challenge requires --managed")
 			}
-			return upload(cmd, args)
+			return runUpload(cmd, args)
 		}
 		for _, flag := range []string{"cert", "key", "recipient", "force"} {
 			if cmd.Flags().Changed(flag) {
@@ -38,11 +38,7 @@ func (a *Commands) withManagedFlags(add *cobra.Command, f *recordPublishFlags) *
 			return err
 		}
 		if f.publish {
-			op, err := tlsOperation(args[1], h)
-			if err != nil {
-				return err
-			}
-			return a.publishTLSHost(cmd.Context(), c, args[0], op, h.Managed, f.ChangeFlags)
+			return a.publishTLSHost(cmd.Context(), c, args[0], args[1], upload{next: h}, f.ChangeFlags)
 		}
 		saved, _, err := c.PutTLSHost(cmd.Context(), args[0], args[1], h, client.WriteOptions{})
 		if err == nil && a.JSON {

@@ -26,10 +26,10 @@ func tlsOperation(host string, h zone.TLSHost) (client.Operation, error) {
 	return client.Operation{Op: "set", Kind: kinds.TLSHost.ID, Name: host, Value: value}, err
 }
 
-// An upload is a certificate to publish.
+// An upload is a TLS host to publish.
 type upload struct {
 	next  zone.TLSHost
-	saved *zone.TLSHost // nil for a new host
+	saved *zone.TLSHost // what next replaces, if known
 	// replacesManaged means that next would replace a managed certificate without --force.
 	replacesManaged bool
 }
@@ -40,17 +40,7 @@ func (a *Commands) publishUpload(ctx context.Context, c *client.Client, zoneName
 	if !a.JSON {
 		a.Printf("%s: uploading %s\n", name, uploadEnd(u.next))
 	}
-	op, err := tlsOperation(host, u.next)
-	if err != nil {
-		return err
-	}
-	// An ordinary renewal needs no check, so it also works before the control plane is upgraded.
-	isOlder := u.saved != nil && change.IsOlderUpload(u.next, *u.saved)
-	if !f.AcceptDisruption && (isOlder || u.replacesManaged) {
-		c = c.RequireAdmission()
-		op.KeepManaged = u.replacesManaged
-	}
-	return a.publishTLSHost(ctx, c, zoneName, op, u.next.Managed, f)
+	return a.publishTLSHost(ctx, c, zoneName, host, u, f)
 }
 
 // noteFallback explains an upload that leaves its host managed.
@@ -81,14 +71,24 @@ func isPublished(ctx context.Context, c *client.Client, zoneName, host string, h
 }
 
 // publishTLSHost publishes one TLS host as a change set.
-func (a *Commands) publishTLSHost(ctx context.Context, c *client.Client, zoneName string, op client.Operation, isManaged bool, f publishcmd.ChangeFlags) error {
+func (a *Commands) publishTLSHost(ctx context.Context, c *client.Client, zoneName, host string, u upload, f publishcmd.ChangeFlags) error {
+	op, err := tlsOperation(host, u.next)
+	if err != nil {
+		return err
+	}
+	// An ordinary renewal needs no check, so it also works before the control plane is upgraded.
+	isOlder := u.saved != nil && change.IsOlderUpload(u.next, *u.saved)
+	if !f.AcceptDisruption && (isOlder || u.replacesManaged) {
+		c = c.RequireAdmission()
+		op.KeepManaged = u.replacesManaged
+	}
 	w := a.NewChangeWait(c, f.Limit)
 	w.NeedsNode = true // nobody reads a hook's output unless it fails
-	err := w.Publish(ctx, zoneName, op, kinds.TLSHost.Title(Absolute(zoneName, op.Name)), f)
+	err = w.Publish(ctx, zoneName, op, kinds.TLSHost.Title(Absolute(zoneName, host)), f)
 	if !a.Now && cmdutil.RefusalOf(err).Code == change.CodeRolledBack && len(publishcmd.StoppingEffects(err).Effects) == 0 {
 		return cmdutil.Hint(cmdutil.RefusalOf(err), "get a new certificate, or have an operator repeat this command with --accept-rolled-back")
 	}
-	if err == nil && isManaged && !a.JSON {
+	if err == nil && u.next.Managed && !a.JSON {
 		a.Notef("note: the certificate is ordered separately; gdn tls status shows its state\n")
 	}
 	return err
