@@ -52,8 +52,8 @@ func (s *Session) recoverLost(ctx context.Context, on *connection, c *consumer, 
 }
 
 // hasStaleRequest reports whether the server still has a pull request from a lost connection. The server
-// would send half of the new messages there. It returns false if the route sets from.consumer, because
-// the waiting requests may then belong to other readers, and never end.
+// would deliver half of the new messages to that connection. If the route names its own consumer with
+// from.consumer, the result is always false: the waiting requests may belong to other readers, and never end.
 func (c *consumer) hasStaleRequest(info *jetstream.ConsumerInfo) bool {
 	return c.sub.Consumer == "" && info.NumWaiting > 0
 }

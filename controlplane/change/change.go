@@ -440,8 +440,8 @@ type Content struct {
 	Effects []evidence.ImpactEffect `json:"effects,omitempty"`
 	// Adopted holds what a sync's files have for the entries of each SyncBase, also in zones without edits.
 	Adopted map[zone.ID][]Edit `json:"adopted,omitempty"`
-	// Answer is the response to a request with an idempotency key, without the version. For an edit, it
-	// is the result of the dry run.
+	// Answer is the encoded response that a client gets again if it retries with the same idempotency key.
+	// It is written before the change is published, so it lacks the version. For an edit, it holds the dry run.
 	Answer []byte `json:"answer,omitempty"`
 }
 

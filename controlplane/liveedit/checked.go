@@ -22,9 +22,10 @@ const maxAnswer = 64 << 10
 // CheckAndPublish makes the dry run of an edit. Unless that needs the author's attention, it then publishes
 // the edit on the dry run's base. So a refusal or a missing consent leaves no change in the history.
 //
-// describe encodes the result of a successful dry run for the response. If that response is lost, a retry
-// cannot repeat the dry run, so it gets the same bytes in sent.Answer. sent is nil unless the edit was
-// submitted. It is also set with the error of a submission.
+// The result is nil if the edit was not submitted. If the submission fails, there is both a result and an error.
+//
+// describe encodes a successful dry run for the client, and the change stores those bytes. A client that lost
+// the response and retries gets them in the result's Answer, because a live edit has no plan any more.
 func (s *Publisher) CheckAndPublish(
 	ctx context.Context, p model.Principal, e Edit, o Options, describe func(Result) ([]byte, error),
 ) (sent *Result, _ error) {

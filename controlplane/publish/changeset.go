@@ -37,7 +37,7 @@ type ChangeOptions struct {
 	Input any
 	// ChecksDrafts is that of change.Request.
 	ChecksDrafts bool
-	// Answer is stored with the change, for the retries of its request.
+	// Answer is an encoded response to store with the change. A retry of the request gets it back.
 	Answer []byte
 	// Losses holds the effects that the caller has found in the request.
 	Losses []evidence.ImpactEffect
@@ -58,7 +58,7 @@ type ChangeResult struct {
 	Impact   *rollout.Impact // set for a dry run, if the store supports previews
 	Repeats  zone.Name       // set by a dry run, if the caller may not repeat an edit of this zone
 	Replayed bool            // an earlier request with the same idempotency key made the change
-	Answer   []byte          // the ChangeOptions.Answer of that request
+	Answer   []byte          // the encoded response that the earlier request stored
 }
 
 // Submit runs operations on both the live and the saved zone, and leaves other drafts pending. It

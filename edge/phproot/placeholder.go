@@ -8,7 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
 )
 
-// maxPlaceholder is the size in bytes of the largest placeholder. Those of common applications have under 200.
+// maxPlaceholder is the size in bytes of the largest placeholder. Typical ones have a few lines.
 const maxPlaceholder = 512
 
 // IsPlaceholder reports whether an index page is tiny, and loads no script, image or frame. Many

@@ -29,7 +29,7 @@ type Authenticator struct {
 	ID, User string
 	Flags    byte
 	Counter  uint32 // synchronised passkeys leave it at 0
-	// IsUnsorted makes it encode its public key with the labels out of their canonical order.
+	// IsUnsorted imitates the authenticators that leave the fields of their public key unsorted, which CTAP2 forbids.
 	IsUnsorted bool
 }
 
@@ -53,7 +53,7 @@ func (a *Authenticator) Create(origin string, options Options) string {
 	clientData, authData := a.signedData(origin, "webauthn.create", options.Challenge, hasKey)
 	point := must(a.privateKey().PublicKey.Bytes())
 	coseKey := must(webauthncbor.Marshal(map[int]any{1: 2, 3: -7, -1: 1, -2: point[1:33], -3: point[33:]}))
-	if a.IsUnsorted { // the first two pairs have two bytes each
+	if a.IsUnsorted { // swap the first two fields, which have two bytes each
 		coseKey = slices.Concat(coseKey[:1], coseKey[3:5], coseKey[1:3], coseKey[5:])
 	}
 	authData = slices.Concat(authData, make([]byte, 16), []byte{0, byte(len(a.ID))}, []byte(a.ID), coseKey)
