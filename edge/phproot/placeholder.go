@@ -11,7 +11,7 @@ import (
 // maxPlaceholder is the size in bytes of the largest placeholder. Typical ones have a few lines.
 const maxPlaceholder = 512
 
-// IsPlaceholder reports whether an index page is tiny, and loads no script, image or frame. Many
+// IsPlaceholder reports whether an index page is tiny, and has no element with a src attribute. Many
 // applications put such a page into each directory, only to prevent listings. Its text can be anything.
 func IsPlaceholder(f staticfiles.File) bool {
 	if f.Size > maxPlaceholder {
