@@ -29,10 +29,9 @@ func UploadsIn(ops []Op) (uploads []Upload, _ error) {
 }
 
 // UploadLoss returns the effect of an upload that a forgotten hook, or one with stale files, would make.
-// isIssued says whether a CA has issued a managed certificate for the host.
-func UploadLoss(live *zone.Zone, u Upload, isIssued bool) (_ evidence.ImpactEffect, found bool) {
-	old := live.TLSHosts.At(u.Host)
-	apex, host := live.Name.String(), u.Host.String()
+// old is the TLS host that it replaces. isIssued says whether a CA has issued a managed certificate for the host.
+func UploadLoss(zoneName zone.Name, old zone.TLSHost, u Upload, isIssued bool) (_ evidence.ImpactEffect, found bool) {
+	apex, host := zoneName.String(), u.Host.String()
 	offered, _ := certfile.Certificates([]byte(u.Certificate))
 	served, _ := certfile.Certificates([]byte(old.Certificate))
 	if len(offered) == 0 { // validation refuses it

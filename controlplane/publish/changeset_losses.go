@@ -2,6 +2,8 @@ package publish
 
 import (
 	"context"
+	"encoding/json/v2"
+	"errors"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/controlplane/change"
@@ -9,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/protocol/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
 
 // This file handles the effects that follow from the request of a change, and not from its content. An undo
@@ -31,12 +34,32 @@ func (s *Changes) UploadLosses(ctx context.Context, z model.ZoneRow, ops []chang
 	}
 
 	for _, u := range uploads {
+		old := live.TLSHosts.At(u.Host)
+		if u.KeepManaged && !old.Managed { // the upload would also replace a draft that makes the host managed
+			old.Managed, err = s.isSavedAsManaged(ctx, z, u.Host)
+		}
+		if err != nil {
+			return nil, err
+		}
 		isIssued := !issuedUntil[u.Host.String()].IsZero()
-		if loss, found := change.UploadLoss(live, u, isIssued); found {
+		if loss, found := change.UploadLoss(live.Name, old, u, isIssued); found {
 			losses = append(losses, loss)
 		}
 	}
 	return losses, nil
+}
+
+func (s *Changes) isSavedAsManaged(ctx context.Context, z model.ZoneRow, host zone.Name) (bool, error) {
+	value, _, err := s.zones.SavedValue(ctx, z, kinds.TLSHost.Kind, host.String())
+	if errors.Is(err, model.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	var saved zone.TLSHost
+	err = json.Unmarshal([]byte(value.Body), &saved)
+	return saved.Managed, err
 }
 
 // liveZone returns nil for a zone that is not published.

@@ -93,6 +93,12 @@ func TestIntegrationReleasedControlPlaneRenewsCertificates(t *testing.T) {
 		writeCertificateFor(t, g.dir, years)
 		g.run(hook)
 	}
+	// Only the live certificate decides whether an upload is older.
+	writeCertificateFor(t, g.dir, 220)
+	g.run("tls add example.com www.example.com --cert cert.pem --key key.pem")
+	writeCertificateFor(t, g.dir, 210)
+	g.run(hook)
+
 	writeCertificateFor(t, g.dir, 150)
 	if out, err := g.try(hook); err == nil || !strings.Contains(out+err.Error(), upgradeFirst) {
 		t.Errorf("an older certificate: got %v\n%s", err, out)

@@ -203,6 +203,33 @@ func TestHookNeedsConsentAfterTheFirstIssue(t *testing.T) {
 	})
 }
 
+func TestKeepManagedAdmitsANewHost(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startUploadFleet(t)
+		host, _, err := f.API.TLSHost(t.Context(), rig.Zone, "www")
+		f.Must(host, err)
+		f.succeeds("tls rm example.com www")
+		f.succeeds("apply --wait --accept-disruption")
+		value, err := json.Marshal(host)
+		f.Must(nil, err)
+		op := client.Operation{Op: "set", Kind: "tls_host", Name: "www", Value: value, KeepManaged: true}
+		f.Must(f.API.ChangeZone(t.Context(), rig.Zone, client.ChangeSet{Operations: []client.Operation{op}}))
+		f.matches("tls show example.com", "www.example.com")
+	})
+}
+
+func TestHookNeedsConsentToDropItsOwnMoveToAManagedCertificate(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startUploadFleet(t)
+		f.succeeds("tls add example.com www --managed")
+		renewed := f.issue(60, "www.example.com")
+		accept := f.isRefused(renewed.publish(), "a managed certificate", "without automatic renewal")
+		f.matches("tls show example.com", "managed")
+		f.succeeds(renewed.publish() + accept)
+		f.presents(renewed)
+	})
+}
+
 func TestHookDoesNotPublishADraftThatMakesItsHostManaged(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startUploadFleet(t)

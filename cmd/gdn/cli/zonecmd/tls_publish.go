@@ -78,6 +78,9 @@ func (a *Commands) publishTLSHost(ctx context.Context, c *client.Client, zoneNam
 	}
 	// An ordinary renewal needs no check, so it also works before the control plane is upgraded.
 	isOlder := u.saved != nil && change.IsOlderUpload(u.next, *u.saved)
+	if isOlder { // the newer certificate may be only a draft
+		isOlder = isPublished(ctx, c, zoneName, host, *u.saved)
+	}
 	if !f.AcceptDisruption && (isOlder || u.replacesManaged) {
 		c = c.RequireAdmission()
 		op.KeepManaged = u.replacesManaged
