@@ -79,6 +79,8 @@ func TestIntegrationMixedVersions(t *testing.T) {
 func TestIntegrationStagesWithAReleasedNode(t *testing.T) {
 	t.Parallel()
 	g, nodes, _ := mixedFleet(t, current(t), current(t))
+	// This can wait minutes for the build of another release, and a trial ends if a node is down that long.
+	released := g.using(lastRelease.binary(t))
 	g.run("node label new-node role=canary")
 	g.run("node label old-node role=old")
 	g.run("record add example.com @ TXT staged")
@@ -95,7 +97,7 @@ func TestIntegrationStagesWithAReleasedNode(t *testing.T) {
 
 	// The released node votes again after a restart, and the trial continues.
 	nodes[0].stop()
-	nodes[0] = g.using(lastRelease.binary(t)).startNode("old-node")
+	nodes[0] = released.startNode("old-node")
 	testwait.Eventually(t, "the second vote", func() error {
 		health, err := request("GET", "http://"+nodes[0].admin+"/deephealth", "", nil)
 		if err != nil || decode[object](t, health)["rollout"].(object)["acked"] != true {
