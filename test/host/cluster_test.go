@@ -43,7 +43,7 @@ func (g *guest) kubernetesTools() string {
 func repeatInNamespace(t *testing.T) {
 	g := &guest{t: t, dir: t.TempDir()}
 	g.outside("guest/build.sh")
-	g.outside(`testdata/pods/prepare.sh "$1" "$2" "$3" "$(./released.sh "$4")" "$4"`, g.dir, *tree, g.kubernetesTools(), "cd57f89")
+	g.outside(`testdata/pods/prepare.sh "$1" "$2" "$3" "$(./released.sh "$4")" "$4"`, g.dir, *tree, g.kubernetesTools(), "8642380")
 	args := append([]string{"--map-root-user", "--net"}, os.Args...)
 	cmd := exec.Command("unshare", append(args, "-prepared", g.dir)...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr

@@ -121,7 +121,7 @@ func TestPods(t *testing.T) {
 	r.step("install_last_release", seamless, func() {
 		r.install()
 		r.shell(strings.TrimSuffix(r.manual(containers, "Serve a Service").block("clusterip"), "--now"))
-		r.shell(addPassword + "; gdn apply")
+		r.shell(addPassword + "; deb/usr/bin/gdn apply") // only that release's CLI publishes through its control plane
 		r.awaitNodes()
 		r.until(visitPods + " -f")
 		traffic = r.background("files/traffic.sh")

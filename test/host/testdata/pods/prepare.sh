@@ -11,7 +11,7 @@ tar -xzf "$tree"/dist/*_linux_amd64.tar.gz -C "$dir" gdn copyright
 
 cd "$(git rev-parse --show-toplevel)"
 dpkg -x "$deb" "$dir/deb"
-go run ./tools/ociimage "$dir/image" v0.8.0 "$dir/copyright" "amd64=$dir/deb/usr/bin/gdn"
+go run ./tools/ociimage "$dir/image" v0.9.0 "$dir/copyright" "amd64=$dir/deb/usr/bin/gdn"
 tar -cf "$dir/files/earlier.tar" -C "$dir/image" oci-layout index.json blobs
 git archive --prefix=earlier/ "$commit:packaging/helm/guardyn" | tar -xC "$dir"
-sed -i 's/^appVersion:.*/appVersion: 0.8.0/' "$dir/earlier/Chart.yaml"
+sed -i 's/^appVersion:.*/appVersion: 0.9.0/' "$dir/earlier/Chart.yaml"
