@@ -22,6 +22,8 @@ const (
 	snapshotOverhead = 256
 	// maxDisplacements is how many snapshots in a row may end the session's own connection.
 	maxDisplacements = 2
+	// lateAck is how long a second connection still waits for its CONNACK once it is no longer wanted.
+	lateAck = 250 * time.Millisecond
 )
 
 var (
@@ -133,7 +135,12 @@ func (s *Session) connectAside(ctx context.Context) (*link, error) {
 	if s.cfg.Session.Durable() {
 		// A broker can derive client IDs from user names. A clean start would then discard the
 		// durable session, so first check that the new ID has none.
-		l, ack, err := s.handshakeWith(ctx, connect{clientID: clientID, expiry: s.expirySeconds()})
+		// Such a broker closes the session's connection, which cancels ctx, just before it responds.
+		checking, cancel := context.WithCancel(context.WithoutCancel(ctx))
+		defer cancel()
+		stop := context.AfterFunc(ctx, func() { time.AfterFunc(lateAck, cancel) })
+		defer stop()
+		l, ack, err := s.handshakeWith(checking, connect{clientID: clientID, expiry: s.expirySeconds()})
 		if err != nil {
 			return nil, err
 		}

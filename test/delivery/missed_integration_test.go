@@ -182,6 +182,7 @@ func TestIntegrationBrokerWithOneConnectionPerUserIsInterruptedOnce(t *testing.T
 		abandoned := log.abandoned.Load()
 		start()
 		until(t, "the session gives up", func() bool { return log.abandoned.Load() > abandoned })
+		until(t, "the session reconnects", func() bool { return l.Status().Sessions[0].Connects >= want })
 		l.recovers()
 		if got := l.Status().Sessions[0].Connects; got != want {
 			t.Errorf("%d connections after restart %d, want %d", got, restarts+1, want)
