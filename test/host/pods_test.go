@@ -199,7 +199,8 @@ func TestPods(t *testing.T) {
 		r.shell("rm -r identity tokens; kubectl -n team delete service web")
 		r.database = "second"
 		r.install()
-		r.follow("Serve a Service", "clusterip")
+		// Without a CA, a new site with TLS would refuse to ask for its password over HTTP.
+		r.shell(r.manual(containers, "Serve a Service").block("clusterip") + " --no-tls")
 		r.awaitNodes()
 		r.shell(addPassword + " --now") // its trial would fail on the old volumes
 		r.background("files/traffic.sh")
