@@ -323,8 +323,13 @@ func (s *Session) runRestore(l *link, job *restore) {
 		r.finish(job)
 	case l.closed():
 		s.cfg.Log.Warn("the connection ended before the retained messages were restored", "session", s.cfg.Session.ID)
+	case mayPass && r.pause == 0:
+		// A network fault can end the second connection just before the session's own. The retry then loses nothing.
+		r.pause = minRestorePause
+		r.retryAt = time.Now().Add(r.pause)
+		s.cfg.Log.Warn("cannot read the retained messages; trying again", "session", s.cfg.Session.ID, "error", err)
 	case mayPass:
-		r.pause = min(max(2*r.pause, minRestorePause), maxRestorePause)
+		r.pause = min(2*r.pause, maxRestorePause)
 		r.retryAt = time.Now().Add(r.pause)
 		s.reportRestore(job, snap, fmt.Errorf("%w; the bridge keeps trying, so let the broker accept client IDs that begin with %s-", err, s.clientID))
 	default:

@@ -373,3 +373,34 @@ func TestIntegrationOldSourceCorrectsRetainedValuesAfterAnOutage(t *testing.T) {
 		t.Errorf("a cleared value has returned: %v", have)
 	}
 }
+
+// onLog calls do while the bridge logs a line with the given text.
+type onLog struct {
+	text string
+	do   func()
+}
+
+func (o onLog) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), o.text) {
+		o.do()
+	}
+	return len(line), nil
+}
+
+func TestIntegrationRestoreThatFailsOnceReportsNoLoss(t *testing.T) {
+	t.Parallel()
+	a, b, l := mosquitto(t), mosquitto(t), newLedger(t)
+	retainMany(testmosquitto.Dial(t, a.Addr), 3)
+	link := testmosquitto.NewProxy(t, a.Addr)
+	repair := onLog{"cannot read the retained messages", func() { link.Refuse(false) }}
+	l.restart(run.Options{Logger: slog.New(slog.NewTextHandler(repair, nil))})
+	l.forward(durableAt(link.Addr, "a"), durableAt(b.Addr, "b"), `topic: "state/#"`, `topic: "{topic}"`)
+	until(t, "all are forwarded", func() bool { return l.route().Delivered == 3 })
+	link.Refuse(true) // the session keeps its own connection
+	b.Kill()
+	b.Restart(t)
+	testmosquitto.Dial(t, b.Addr, "state/#").AwaitCount(3)
+	if loss := l.Status().Sessions[0].Loss; loss != "" {
+		t.Errorf("every value was restored, but the source reports: %s", loss)
+	}
+}
