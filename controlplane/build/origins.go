@@ -25,7 +25,7 @@ const (
 // its workspace.
 func (r *Saved) Ungranted(z *zone.Zone, workspace string) (warnings []snapshot.Problem) {
 	warnings = r.deniedDirectories(z, workspace)
-	if r.Grants.Ranges.IsEmpty() {
+	if !r.Grants.Ranges.Restricts(workspace) {
 		return warnings
 	}
 	for _, o := range origingrant.PrivateOrigins(z) {

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
+	"github.com/guardyn-edge/guardyn/zone/balancer"
 	"github.com/guardyn-edge/guardyn/zone/feature"
 )
 
@@ -165,7 +166,7 @@ func LacksAddresses(n *model.Node) bool {
 
 // NeedsAddresses reports whether a zone, which may be nil, has a name that resolves to the nodes' addresses.
 func NeedsAddresses(z *zone.Zone) bool {
-	return z != nil && slices.ContainsFunc(z.Records, func(r zone.Record) bool { return r.Proxied })
+	return z != nil && balancer.HasProxiedRecord(z)
 }
 
 // These describe a problem after the nodes that have it.

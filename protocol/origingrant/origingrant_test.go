@@ -129,3 +129,18 @@ func TestPrivateOrigins(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestRestrictsOnlyWorkspacesThatCanBeDenied(t *testing.T) {
+	address := netip.MustParseAddr("10.0.0.1")
+	for name, rule := range map[string]RangeRule{
+		"empty":    {},
+		"confined": {Confined: map[string]bool{"tenant": true}},
+		"reserved": {Reserved: Table{netip.MustParsePrefix("10.0.0.0/8"): {"holder"}}},
+	} {
+		for _, workspace := range []string{"main", "tenant", ""} {
+			if got, want := rule.Restricts(workspace), rule.Denies(address, workspace); got != want {
+				t.Errorf("%s: Restricts(%q) = %v, want %v", name, workspace, got, want)
+			}
+		}
+	}
+}

@@ -22,13 +22,21 @@ type RangeRule struct {
 // IsEmpty reports whether the rule denies nothing.
 func (r RangeRule) IsEmpty() bool { return len(r.Reserved)+len(r.Confined) == 0 }
 
+// Restricts reports whether the rule can deny workspace any address. The empty workspace stands for any.
+func (r RangeRule) Restricts(workspace string) bool {
+	return len(r.Reserved) > 0 || r.confines(workspace)
+}
+
+func (r RangeRule) confines(workspace string) bool {
+	return r.Confined[workspace] || (workspace == "" && len(r.Confined) > 0)
+}
+
 // Denies reports whether workspace may not connect to a. The empty workspace stands for any.
 func (r RangeRule) Denies(a netip.Addr, workspace string) bool {
 	if r.Reserved.Holders(a) != nil {
 		return r.Reserved.Denies(a, workspace)
 	}
-	mayBeConfined := r.Confined[workspace] || (workspace == "" && len(r.Confined) > 0)
-	return mayBeConfined && a.IsValid() && originguard.Check(a.Unmap(), nil) != nil
+	return r.confines(workspace) && a.IsValid() && originguard.Check(a.Unmap(), nil) != nil
 }
 
 // SetConfined adds a workspace to the RangeRule.Confined of g, or removes it. It closes the connections

@@ -60,6 +60,11 @@ func EditedRecords(was, now *zone.Zone) (before, after []zone.Record) {
 	return pair.Trim(was.Records, now.Records, func(a, b *zone.Record) bool { return a.Name == b.Name })
 }
 
+// HasProxiedRecord reports whether any record of z is proxied.
+func HasProxiedRecord(z *zone.Zone) bool {
+	return slices.ContainsFunc(z.Records, func(r zone.Record) bool { return r.Proxied })
+}
+
 // ProxiedWithoutSite returns the names of z's proxied records that have no site of their own.
 func ProxiedWithoutSite(z *zone.Zone) map[zone.Name]bool {
 	names, sites := map[zone.Name]bool{}, Sites(z)

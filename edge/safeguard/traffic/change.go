@@ -83,7 +83,7 @@ func (c Change) changesObjects(edits zonediff.Options) bool {
 // servesHTTP reports whether the zone has a proxied name or a site.
 func (c Change) servesHTTP() bool {
 	z := c.Zone().Config
-	return balancer.Sites(z).Len() > 0 || slices.ContainsFunc(z.Records, func(r zone.Record) bool { return r.Proxied })
+	return balancer.Sites(z).Len() > 0 || balancer.HasProxiedRecord(z)
 }
 
 // changesTLS reports whether the change can affect a handshake.
