@@ -1,6 +1,9 @@
 package zone
 
-import "sync/atomic"
+import (
+	"sync"
+	"sync/atomic"
+)
 
 // cache holds the results of the functions that PerObject and PerCollection return. Those are few, so
 // it is a list.
@@ -55,9 +58,10 @@ func PerObject[K Key, V, T any](f func(*Object[K, V]) T) func(*Object[K, V]) T {
 // PerCollection is like [PerObject] for one version of a collection.
 func PerCollection[K Key, V, T any](f func(Objects[K, V]) T) func(Objects[K, V]) T {
 	function := new(byte)
+	ofEmpty := sync.OnceValue(func() T { return f(Objects[K, V]{}) })
 	return func(o Objects[K, V]) T {
 		if o.list == nil {
-			return f(o)
+			return ofEmpty()
 		}
 		c := &o.list.cached().cache
 		result, found := c.load(function)

@@ -179,3 +179,25 @@ func TestReplacedObjectIsFreed(t *testing.T) {
 	}
 	runtime.KeepAlive(z)
 }
+
+// A plan asks many such questions of every zone, and most of their collections are empty.
+func TestPerCollectionCachesTheEmptyCollection(t *testing.T) {
+	calls := 0
+	size := zone.PerCollection(func(all zone.Pools) int {
+		calls++
+		return all.Len()
+	})
+	var z zone.Zone
+	for range 3 {
+		if got := size(z.Pools); got != 0 {
+			t.Fatalf("got %d pools, want none", got)
+		}
+	}
+	if calls != 1 {
+		t.Errorf("got %d calls, want 1", calls)
+	}
+	z.Pools.Set("a", zone.Pool{})
+	if got := size(z.Pools); got != 1 {
+		t.Errorf("got %d pools, want 1", got)
+	}
+}
