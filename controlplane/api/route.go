@@ -293,11 +293,12 @@ func (c *call) decodeJSON(v any, limit int64, o ...json.Options) error {
 
 // decodeBody also returns the text that it has decoded.
 func decodeBody(body io.Reader, v any, o ...json.Options) ([]byte, error) {
-	raw, err := io.ReadAll(textfile.NewReader(body))
+	raw, err := io.ReadAll(body)
 	if err != nil {
 		return nil, bodyError(err)
 	}
-	return raw, json.Unmarshal(raw, v, o...)
+	text := textfile.Decode(raw)
+	return text, json.Unmarshal(text, v, o...)
 }
 
 // bodyError classifies a read error as an oversized or an incomplete body.

@@ -40,7 +40,6 @@ func NewReader(r io.Reader) io.Reader {
 
 // Decode is like NewReader for data in memory.
 func Decode(data []byte) []byte {
-	text := bytes.NewBuffer(make([]byte, 0, len(data)+bytes.MinRead))
-	_, _ = text.ReadFrom(NewReader(bytes.NewReader(data))) // only the source could fail
-	return text.Bytes()
+	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), data) // these transformers reject nothing
+	return text
 }

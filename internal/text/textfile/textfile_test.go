@@ -18,6 +18,11 @@ func TestDecode(t *testing.T) {
 		"\xff\xfea\x00\xe9\x00": "aé",
 		"\xfe\xff\x00a\x00\xe9": "aé",
 		"\xff\xfea\x00\x3d\xd8": "a\uFFFD",
+		"\xff\xfea\x00b":        "a\uFFFD",
+		"\xff\xfe":              "",
+
+		// UTF-8 needs more bytes for these characters than UTF-16.
+		"\xff\xfe" + strings.Repeat("\xac\x20", 5000): strings.Repeat("€", 5000),
 	} {
 		if got := Decode([]byte(data)); string(got) != want {
 			t.Errorf("%q: got %q, want %q", data, got, want)
