@@ -32,8 +32,11 @@ const maxChain = 8
 // PrivateOrigins returns the origins of z, which may be nil, that are known to be private without a
 // DNS query: those of its pools, which include authentication services, and of its proxied records.
 func PrivateOrigins(z *zone.Zone) []Origin {
+	if z == nil {
+		return nil
+	}
 	// A plan asks this of every zone, and many only serve DNS.
-	if z == nil || z.Pools.Len() == 0 && !balancer.HasProxiedRecord(z) {
+	if z.Pools.Len() == 0 && !balancer.HasProxiedRecord(z) {
 		return nil
 	}
 	inPools := originsOfPools(z.Pools)
