@@ -189,9 +189,11 @@ func (c *call) json(status int, v any) error {
 	return nil
 }
 
+var responseJSON = json.JoinOptions(json.Deterministic(true), jsontext.EscapeForHTML(false))
+
 // encodeJSON returns v as a response body.
 func encodeJSON(v any) ([]byte, error) {
-	body, err := json.Marshal(v, json.Deterministic(true), jsontext.EscapeForHTML(false))
+	body, err := json.Marshal(v, responseJSON)
 	return append(body, '\n'), err
 }
 

@@ -3,6 +3,8 @@ package api
 import (
 	"encoding/json/jsontext"
 	"errors"
+	"net/http"
+	"reflect"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/controlplane/edit"
@@ -11,12 +13,20 @@ import (
 )
 
 func (h *Handler) contentRoutes() []*route {
-	return []*route{
-		read(route{
-			pattern: "/v1/zone-contents", access: forUsers, role: "viewer", scope: scopeRead, slow: true, query: []string{"zone", "limit", "cursor"},
-			summary: "List whole saved zones by name, each from one consistent read. A page that has next may be short",
-		}, h.zoneContents),
+	return []*route{{
+		method: http.MethodGet, pattern: "/v1/zone-contents", access: forUsers, role: "viewer", scope: scopeRead, slow: true,
+		summary: "List whole saved zones by name, each from one consistent read. A page that has next may be short",
+		query:   []string{"zone", "limit", "cursor"}, status: http.StatusOK, out: reflect.TypeFor[client.Page[client.ZoneContent]](),
+		serve: h.serveZoneContents,
+	}}
+}
+
+func (h *Handler) serveZoneContents(c *call) error {
+	page, err := h.zoneContents(c)
+	if err != nil {
+		return err
 	}
+	return c.streamJSON(page)
 }
 
 func (h *Handler) zoneContents(c *call) (none client.Page[client.ZoneContent], _ error) {
@@ -35,6 +45,7 @@ func (h *Handler) zoneContents(c *call) (none client.Page[client.ZoneContent], _
 
 func zoneContentOf(z edit.Content) client.ZoneContent {
 	out := client.ZoneContent{ID: string(z.Zone.ID), Name: z.Zone.Name.String(), Revision: z.Revision}
+	out.Records = make([]client.Record, 0, len(z.Records))
 	for _, r := range z.Records {
 		out.Records = append(out.Records, recordOf(r))
 	}

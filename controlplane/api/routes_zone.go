@@ -1,13 +1,11 @@
 package api
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"net/http"
 	"reflect"
 	"strings"
-	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/controlplane/edit"
@@ -151,51 +149,12 @@ func (k *keptError) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// exportChunk is the number of export bytes buffered so that an early failure can still return a
-// problem document. An export that fits is sent with Content-Length.
-const exportChunk = 256 << 10
-
 func (h *Handler) exportZone(c *call) error {
-	w := &exportWriter{c: c}
+	w := &exportWriter{c: c, contentType: "text/dns"}
 	if err := h.plane.Edit().Zones.ExportZoneFile(c.r.Context(), c.principal, c.param("zone"), w); err != nil {
 		return err
 	}
-	return w.close()
-}
-
-// exportWriter buffers the first exportChunk bytes of a zone file, then streams the rest.
-type exportWriter struct {
-	c    *call
-	held bytes.Buffer
-}
-
-func (w *exportWriter) Write(p []byte) (int, error) {
-	if w.c.status == 0 && w.held.Len()+len(p) <= exportChunk {
-		return w.held.Write(p)
-	}
-	if w.c.status == 0 {
-		hd := w.c.w.Header()
-		secure(hd)
-		hd.Set("Content-Type", "text/dns")
-		w.c.status = http.StatusOK
-		w.c.w.WriteHeader(http.StatusOK)
-		if _, err := w.send(w.held.Bytes()); err != nil {
-			return 0, err
-		}
-	}
-	return w.send(p)
-}
-
-// send resets the write deadline for each chunk so that large exports do not time out.
-func (w *exportWriter) send(p []byte) (int, error) {
-	_ = http.NewResponseController(w.c.w).SetWriteDeadline(time.Now().Add(writeTimeout))
-	return w.c.writeBody(p)
-}
-
-func (w *exportWriter) close() error {
-	if w.c.status == 0 {
-		w.c.answer(http.StatusOK, "text/dns", w.held.Bytes())
-	}
+	w.close()
 	return nil
 }
 
