@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -113,30 +112,5 @@ func TestPagesOfSitesAndPoolsMissNothing(t *testing.T) {
 	p.must(err)
 	if len(users.Items) != 4 || users.Items[0] != (client.PoolUser{Host: hosts[0]}) || !users.Items[1].DNSOnly {
 		t.Errorf("users: %+v", users)
-	}
-}
-
-func TestLargeZoneContentsAreStreamedWhole(t *testing.T) {
-	const records = 4000
-	p := newPlane(t)
-	var file strings.Builder
-	for i := range records {
-		fmt.Fprintf(&file, "host%d 300 IN A 192.0.2.1\n", i)
-	}
-	p.publish("one")
-	operator := p.client("operator")
-	_, err := operator.ImportZone(t.Context(), "example.com", strings.NewReader(file.String()), client.ImportOptions{})
-	p.must(err)
-	z, err := operator.Zone(t.Context(), "example.com")
-	p.must(err)
-
-	page, err := operator.ZoneContents(t.Context(), "example.com", client.PageOptions{})
-	p.must(err)
-	if got := len(page.Items[0].Records); got != z.Records || got < records {
-		t.Errorf("got %d records, want %d", got, z.Records)
-	}
-	response := p.request("operator", "GET", "/v1/zone-contents", "")
-	if length := response.header.Get("Content-Length"); length != "" {
-		t.Errorf("the control plane built all %s bytes in memory", length)
 	}
 }

@@ -3,6 +3,8 @@ package api
 import (
 	"bytes"
 	"encoding/json/v2"
+	"errors"
+	"fmt"
 	"net/http"
 	"time"
 )
@@ -10,6 +12,9 @@ import (
 // exportChunk is the number of export bytes buffered so that an early failure can still return a
 // problem document. An export that fits is sent with Content-Length.
 const exportChunk = 256 << 10
+
+// errUndelivered marks a failed write of a response, which is no fault of the control plane.
+var errUndelivered = errors.New("could not send the rest of the response")
 
 // exportWriter buffers the first exportChunk bytes of a response, then streams the rest.
 type exportWriter struct {
@@ -37,8 +42,12 @@ func (w *exportWriter) Write(p []byte) (int, error) {
 
 // send resets the write deadline for each chunk so that large exports do not time out.
 func (w *exportWriter) send(p []byte) (int, error) {
-	_ = http.NewResponseController(w.c.w).SetWriteDeadline(time.Now().Add(writeTimeout))
-	return w.c.writeBody(p)
+	_ = http.NewResponseController(w.c.w).SetWriteDeadline(time.Now().Add(slowTimeout))
+	n, err := w.c.writeBody(p)
+	if err != nil {
+		return n, fmt.Errorf("%w: %w", errUndelivered, err)
+	}
+	return n, nil
 }
 
 func (w *exportWriter) close() {

@@ -46,6 +46,7 @@ var sentinels = []struct {
 	detail string
 }{
 	{model.ErrUnauthenticated, http.StatusUnauthorized, "unauthenticated", "A valid token is needed: Authorization: Bearer gdn_…"},
+	{errUndelivered, statusClientGone, "client_gone", ""},
 	{model.ErrNoRoute, http.StatusNotFound, "not_found", httpapi.NothingHere},
 	{model.ErrNotFound, http.StatusNotFound, "not_found", ""},
 	{model.ErrSafeOnly, http.StatusForbidden, "safe_only", ""},
