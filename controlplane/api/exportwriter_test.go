@@ -1,8 +1,10 @@
 package api_test
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -30,13 +32,26 @@ func TestLargeZoneContentsAreStreamedWhole(t *testing.T) {
 	p := newPlane(t)
 	p.importLargeZone()
 	operator := p.client("operator")
-	z, err := operator.Zone(t.Context(), "example.com")
+	_, err := operator.CreateZone(t.Context(), client.NewZone{Name: "a.example"})
 	p.must(err)
 
-	page, err := operator.ZoneContents(t.Context(), "example.com", client.PageOptions{})
+	page, err := operator.ZoneContents(t.Context(), "", client.PageOptions{})
 	p.must(err)
-	if got := len(page.Items[0].Records); got != z.Records {
-		t.Errorf("got %d records, want %d", got, z.Records)
+	if len(page.Items) != 2 {
+		t.Fatalf("got %d zones, want 2", len(page.Items))
+	}
+	for _, z := range page.Items {
+		list := func(ctx context.Context, o client.PageOptions) (*client.Page[client.Record], error) {
+			return operator.Records(ctx, z.Name, client.RecordFilter{}, o)
+		}
+		var want []client.Record
+		for r, err := range client.All(t.Context(), list) {
+			p.must(err)
+			want = append(want, r)
+		}
+		if !slices.Equal(z.Records, want) {
+			t.Errorf("%s: its %d records differ from the %d of its listing", z.Name, len(z.Records), len(want))
+		}
 	}
 	response := p.request("operator", "GET", "/v1/zone-contents", "")
 	if length := response.header.Get("Content-Length"); length != "" {

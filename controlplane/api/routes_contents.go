@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func (h *Handler) contentRoutes() []*route {
@@ -29,26 +30,34 @@ func (h *Handler) serveZoneContents(c *call) error {
 	return c.streamJSON(page)
 }
 
-func (h *Handler) zoneContents(c *call) (none client.Page[client.ZoneContent], _ error) {
+// packedContent encodes like the client's type.
+type packedContent struct {
+	client.ZoneContent
+	Records packedRecords `json:"records"`
+}
+
+func (h *Handler) zoneContents(c *call) (none client.Page[packedContent], _ error) {
 	page, err := c.page()
 	if err != nil {
 		return none, err
 	}
 	reserved := memory.Process().Reserve(c.principal.Workspace)
 	defer reserved.Release()
-	l, err := h.plane.Edit().Zones.Contents(c.r.Context(), c.principal, c.args["zone"], page, reserved)
+	records := map[zone.ID]packedRecords{}
+	pack := func(id zone.ID, r model.RecordRow) (err error) {
+		records[id], err = records[id].with(recordOf(r))
+		return err
+	}
+	l, err := h.plane.Edit().Zones.Contents(c.r.Context(), c.principal, c.args["zone"], page, reserved, pack)
 	if large, ok := errors.AsType[*memory.TooLargeError](err); ok {
 		return none, model.Malformed("", "", "memory_exceeded", "the zone is too large to read at once: %v; give the server more memory", large)
 	}
-	return pageOf(l, zoneContentOf), err
+	return pageOf(l, func(z edit.Content) packedContent { return packedContent{zoneContentOf(z), records[z.Zone.ID]} }), err
 }
 
+// zoneContentOf leaves out the records.
 func zoneContentOf(z edit.Content) client.ZoneContent {
 	out := client.ZoneContent{ID: string(z.Zone.ID), Name: z.Zone.Name.String(), Revision: z.Revision}
-	out.Records = make([]client.Record, 0, len(z.Records))
-	for _, r := range z.Records {
-		out.Records = append(out.Records, recordOf(r))
-	}
 	for _, o := range z.Objects {
 		out.Objects = append(out.Objects, client.ZoneObject{Kind: string(o.Kind), Name: o.Name, Value: jsontext.Value(o.Body)})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
+	"github.com/guardyn-edge/guardyn/zone"
 	"github.com/guardyn-edge/guardyn/zone/kinds"
 )
 
@@ -15,13 +16,17 @@ const contentPageCost = 16 << 20
 
 // Content is a saved zone from one consistent read. It has only what its reader may see of each object.
 type Content struct {
-	Zone model.ZoneRow
-	model.ZoneContent
+	Zone     model.ZoneRow
+	Revision int64
+	Objects  []model.ObjectRow
 }
+
+// A RecordSink takes the records of each [Content], so that its caller can choose a compact form. It must not block.
+type RecordSink func(zone.ID, model.RecordRow) error
 
 // Contents returns a page of whole zones by name. If only is not empty, it selects one zone. It requires
 // the viewer role, and reserves the memory of the result.
-func (s *Zones) Contents(ctx context.Context, p model.Principal, only string, page model.Page, reserved *memory.Reservation) (out model.Listing[Content], err error) {
+func (s *Zones) Contents(ctx context.Context, p model.Principal, only string, page model.Page, reserved *memory.Reservation, sink RecordSink) (out model.Listing[Content], err error) {
 	var rows model.Listing[model.ZoneRow]
 	if only == "" {
 		rows, err = s.ListZones(ctx, p, page)
@@ -38,14 +43,17 @@ func (s *Zones) Contents(ctx context.Context, p model.Principal, only string, pa
 			out.Next = rows.Items[i-1].Name.String()
 			return out, nil
 		}
-		content, err := s.store.ReadZone(ctx, p.Workspace, row.ID)
+		var cost int64
+		content, err := s.store.ScanZone(ctx, p.Workspace, row.ID, func(r model.RecordRow) error {
+			cost += savedRecordCost(r)
+			return sink(row.ID, r)
+		})
 		if errors.Is(err, model.ErrNotFound) && only == "" {
 			continue // it was deleted after the listing
 		}
 		if err != nil {
 			return out, err
 		}
-		cost := savedCost(content.Records)
 		for at, o := range content.Objects {
 			cost += 3 * int64(len(o.Body)) // as it is stored, shown and sent
 			content.Objects[at].Body, err = visibleBody(p, o)
@@ -58,7 +66,7 @@ func (s *Zones) Contents(ctx context.Context, p model.Principal, only string, pa
 			return out, err
 		}
 		total += cost
-		out.Items = append(out.Items, Content{Zone: row, ZoneContent: content})
+		out.Items = append(out.Items, Content{Zone: row, Revision: content.Revision, Objects: content.Objects})
 	}
 	out.Next = rows.Next
 	return out, nil

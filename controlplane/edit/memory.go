@@ -11,10 +11,12 @@ import (
 // savedCost returns the memory that comparing with saved records takes. They need no parsing.
 func savedCost(rows []model.RecordRow) (cost int64) {
 	for _, r := range rows {
-		cost += memory.RecordCost/2 + 4*int64(len(r.Content))
+		cost += savedRecordCost(r)
 	}
 	return cost
 }
+
+func savedRecordCost(r model.RecordRow) int64 { return memory.RecordCost/2 + 4*int64(len(r.Content)) }
 
 // memoryError converts a refused reservation to an error of this package, and returns any other
 // error unchanged.

@@ -162,22 +162,28 @@ func (db *DB) readRecords(ctx context.Context, ws string, id zone.ID, w where) (
 	return records, revision, nil
 }
 
-func (q querier) allRecords(ctx context.Context, id zone.ID) ([]model.RecordRow, error) {
-	return q.records(ctx, inZone(id), 0)
-}
-
 // records returns the records that match w, in order. A limit of 0 returns them all.
 func (q querier) records(ctx context.Context, w where, limit int) (records []model.RecordRow, err error) {
+	err = q.eachRecord(ctx, w, limit, func(r model.RecordRow) error {
+		records = append(records, r)
+		return nil
+	})
+	return records, err
+}
+
+// eachRecord is like records, but passes each to visit.
+func (q querier) eachRecord(ctx context.Context, w where, limit int, visit func(model.RecordRow) error) error {
 	query := `SELECT ` + recordColumns + ` FROM edge.record` + w.String() + ` ORDER BY name, type, content, id`
 	if limit > 0 {
 		query += ` LIMIT ` + w.arg(limit)
 	}
-	err = q.each(ctx, func(rows *sql.Rows) error {
+	return q.each(ctx, func(rows *sql.Rows) error {
 		r, err := scanRecord(rows.Scan)
-		records = append(records, r)
-		return err
+		if err != nil {
+			return err
+		}
+		return visit(r)
 	}, query, w.args...)
-	return records, err
 }
 
 // ChangeRecords implements edit.Store. Uniqueness applies only to the final state, so one

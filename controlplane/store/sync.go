@@ -13,12 +13,26 @@ import (
 
 // ReadZone implements edit.Store.
 func (db *DB) ReadZone(ctx context.Context, ws string, id zone.ID) (model.ZoneContent, error) {
+	var records []model.RecordRow
+	c, err := db.ScanZone(ctx, ws, id, func(r model.RecordRow) error {
+		records = append(records, r)
+		return nil
+	})
+	if err != nil {
+		return model.ZoneContent{}, err
+	}
+	c.Records = records
+	return c, nil
+}
+
+// ScanZone implements edit.Store.
+func (db *DB) ScanZone(ctx context.Context, ws string, id zone.ID, visit func(model.RecordRow) error) (model.ZoneContent, error) {
 	var c model.ZoneContent
 	err := db.read(ctx, func(q querier) (err error) {
 		if c.Revision, err = q.zoneRevision(ctx, ws, id); err != nil {
 			return err
 		}
-		if c.Records, err = q.allRecords(bulk(ctx), id); err != nil {
+		if err := q.eachRecord(bulk(ctx), inZone(id), 0, visit); err != nil {
 			return err
 		}
 		return q.each(bulk(ctx), func(rows *sql.Rows) error {
