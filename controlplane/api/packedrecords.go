@@ -14,8 +14,8 @@ import (
 // packedBlock is the number of bytes that packedRecords compresses at once.
 const packedBlock = 64 << 10
 
-// packedRecords is a JSON array of records that takes little memory. An export holds a whole zone until
-// its client has read it, because a slow client must not keep a transaction open.
+// packedRecords is a JSON array of records that takes little memory. An export holds a whole zone
+// until its client has read it, because a slow client must not keep a transaction open.
 type packedRecords struct {
 	blocks [][]byte // earlier tails, compressed
 	tail   []byte   // a sequence of JSON objects

@@ -30,7 +30,7 @@ func (h *Handler) serveZoneContents(c *call) error {
 	return c.streamJSON(page)
 }
 
-// packedContent encodes like the client's type.
+// packedContent has the same JSON members as the client's type.
 type packedContent struct {
 	client.ZoneContent
 	Records packedRecords `json:"records"`

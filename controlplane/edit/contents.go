@@ -21,7 +21,8 @@ type Content struct {
 	Objects  []model.ObjectRow
 }
 
-// A RecordSink takes the records of each [Content], so that its caller can choose a compact form. It must not block.
+// A RecordSink takes the records of each [Content], so that its caller can choose a compact form.
+// It must not block. The records are complete only for the zones that Contents returns.
 type RecordSink func(zone.ID, model.RecordRow) error
 
 // Contents returns a page of whole zones by name. If only is not empty, it selects one zone. It requires
