@@ -6,7 +6,7 @@ import (
 	"encoding/json/v2"
 	"io"
 
-	"github.com/klauspost/compress/s2"
+	"github.com/klauspost/compress/snappy"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 )
@@ -29,7 +29,7 @@ func (p packedRecords) with(r client.Record) (packedRecords, error) {
 	}
 	p.tail = tail.Bytes()
 	if len(p.tail) >= packedBlock {
-		block := s2.Encode(nil, p.tail)
+		block := snappy.Encode(nil, p.tail)
 		p.blocks = append(p.blocks, bytes.Clone(block)) // without the spare capacity
 		p.tail = p.tail[:0]
 	}
@@ -41,7 +41,7 @@ func (p packedRecords) MarshalJSONTo(enc *jsontext.Encoder) error {
 		return err
 	}
 	for _, block := range p.blocks {
-		text, err := s2.Decode(nil, block)
+		text, err := snappy.Decode(nil, block)
 		if err != nil {
 			return err
 		}
