@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -29,11 +30,23 @@ func (u updater) burst(value string) {
 func (u updater) hasBurst(n *rig.Node, value string) {
 	u.f.t.Helper()
 	for i := range burstSize {
+		synctest.Wait() // until the node has seen the earlier connections close
 		m, err := n.Lookup(fmt.Sprintf("host%d.%s", i, u.zone), dns.TypeTXT)
 		if err != nil || len(m.Answer) != 1 || dns.Field(m.Answer[0], 1) != value {
 			u.f.t.Fatalf("%s, host%d: got %v, %v, want %s", n.Name, i, m, err, value)
 		}
 	}
+}
+
+func (u updater) servedUpdates() (n int) {
+	page, err := u.admin.Changes(u.f.t.Context(), client.ChangeOptions{Zone: u.zone, PageOptions: client.PageOptions{Limit: 1000}})
+	u.f.Must(page, err)
+	for _, c := range page.Items {
+		if c.State == client.ChangeServed && c.Author == "tsig:"+u.key.Name {
+			n++
+		}
+	}
+	return n
 }
 
 func TestBurstSurvivesFailures(t *testing.T) {
@@ -79,6 +92,12 @@ func TestBurstSurvivesFailures(t *testing.T) {
 		restore()
 		elapse(30 * time.Second)
 		f.gdn(exitGood, "change", "resume")
+		// If the node with the shorter log returns it first, its updates are queued twice. The fold
+		// cancels the first copies, so not every change that is open now will be served.
+		elapse(time.Minute)
 		wantEverywhere("restore")
+		if got, want := u.servedUpdates(), 6*burstSize; got != want {
+			t.Errorf("%d updates are served, want %d", got, want)
+		}
 	})
 }
