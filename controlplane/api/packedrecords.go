@@ -14,14 +14,14 @@ import (
 // packedBlock is the number of bytes that packedRecords compresses at once.
 const packedBlock = 64 << 10
 
-// packedRecords is a JSON array of records that takes little memory. An export holds a whole zone
-// until its client has read it, because a slow client must not keep a transaction open.
+// packedRecords holds compressed records, and encodes as a JSON array. An export reads a whole zone
+// before it sends any of it, so that a slow client cannot keep the database transaction open.
 type packedRecords struct {
-	blocks [][]byte // earlier tails, compressed
-	tail   []byte   // a sequence of JSON objects
+	blocks [][]byte // each is a compressed sequence of JSON objects
+	tail   []byte   // the objects after those, not yet compressed
 }
 
-// with appends a record. Like append, it may reuse the memory of p.
+// with returns p with r added at the end. The result shares memory with p, so use only the result.
 func (p packedRecords) with(r client.Record) (packedRecords, error) {
 	tail := bytes.NewBuffer(p.tail)
 	if err := json.MarshalWrite(tail, r, responseJSON); err != nil {

@@ -30,7 +30,7 @@ func (h *Handler) serveZoneContents(c *call) error {
 	return c.streamJSON(page)
 }
 
-// packedContent has the same JSON members as the client's type.
+// packedContent is a [client.ZoneContent] whose records stay compressed until it is encoded.
 type packedContent struct {
 	client.ZoneContent
 	Records packedRecords `json:"records"`

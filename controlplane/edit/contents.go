@@ -21,8 +21,8 @@ type Content struct {
 	Objects  []model.ObjectRow
 }
 
-// A RecordSink takes the records of each [Content], so that its caller can choose a compact form.
-// It must not block. The records are complete only for the zones that Contents returns.
+// A RecordSink receives each record that [Zones.Contents] reads, during a database transaction, so
+// it must not block. Ignore the records of any zone that Contents does not return.
 type RecordSink func(zone.ID, model.RecordRow) error
 
 // Contents returns a page of whole zones by name. If only is not empty, it selects one zone. It requires

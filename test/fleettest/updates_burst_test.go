@@ -92,8 +92,8 @@ func TestBurstSurvivesFailures(t *testing.T) {
 		restore()
 		elapse(30 * time.Second)
 		f.gdn(exitGood, "change", "resume")
-		// If the node with the shorter log returns it first, its updates are queued twice. The fold
-		// cancels the first copies, so not every change that is open now will be served.
+		// The nodes send back the updates that the backup lacks. If a node that has only some of them
+		// is first, those are queued twice. Wait until the queue has cancelled the duplicates.
 		elapse(time.Minute)
 		wantEverywhere("restore")
 		if got, want := u.servedUpdates(), 6*burstSize; got != want {
