@@ -36,6 +36,7 @@ func (w *exportWriter) Write(p []byte) (int, error) {
 		if _, err := w.send(w.held.Bytes()); err != nil {
 			return 0, err
 		}
+		w.held = bytes.Buffer{} // a slow client may take minutes over the rest
 	}
 	return w.send(p)
 }

@@ -2,8 +2,10 @@ package api_test
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +13,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/test/support/memnet"
 )
 
 var exportTargets = []string{"/v1/zone-contents", "/v1/zones/example.com/export"}
@@ -19,10 +22,13 @@ var exportTargets = []string{"/v1/zone-contents", "/v1/zones/example.com/export"
 func (p *plane) importLargeZone() {
 	p.t.Helper()
 	p.publish("one")
-	text := strings.Repeat(" "+strings.Repeat("x", 200), 20)
 	var file strings.Builder
 	for i := range 1000 {
-		fmt.Fprintf(&file, "t%d 300 TXT%s\n", i, text)
+		fmt.Fprintf(&file, "t%d 300 TXT", i)
+		for range 150 {
+			file.WriteString(" " + rand.Text()) // which does not compress
+		}
+		file.WriteString("\n")
 	}
 	_, err := p.client("operator").ImportZone(p.t.Context(), "example.com", strings.NewReader(file.String()), client.ImportOptions{})
 	p.must(err)
@@ -71,6 +77,49 @@ func TestExportWaitsForASlowReader(t *testing.T) {
 			}
 		}
 	})
+}
+
+func liveHeap() int64 {
+	runtime.GC()
+	runtime.GC() // the first only retires what sync.Pool holds
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+func TestStalledExportsShareTheirMemoryBesideEdits(t *testing.T) {
+	for _, target := range exportTargets {
+		synctest.Test(t, func(t *testing.T) {
+			smallBuffers := func(c *planeConfig) { c.host = memnet.New(32 << 10).Host("127.0.0.1") }
+			p := newPlane(t, smallBuffers)
+			p.importLargeZone()
+			first := p.download("operator", target)
+			before := liveHeap()
+
+			const readers = 10
+			var last io.Reader
+			for i := range readers {
+				edit := client.RecordEdit{Name: fmt.Sprint("added", i), Type: "A", Content: "192.0.2.1"}
+				_, err := p.client("operator").AddRecord(t.Context(), "example.com", edit)
+				p.must(err)
+				last = p.download("operator", target)
+			}
+			each := (liveHeap() - before) / readers
+
+			oldest, err := io.ReadAll(first)
+			p.must(err)
+			newest, err := io.ReadAll(last)
+			p.must(err)
+			if each > int64(len(oldest))/2 {
+				t.Errorf("%s: each further reader of %d bytes holds %d", target, len(oldest), each)
+			}
+			for want, text := range map[int][]byte{0: oldest, readers: newest} {
+				if got := strings.Count(string(text), "added"); got != want {
+					t.Errorf("%s: an export has %d added records, want %d", target, got, want)
+				}
+			}
+		})
+	}
 }
 
 func TestAbandonedExportIsNoServerError(t *testing.T) {

@@ -30,10 +30,11 @@ func (h *Handler) serveZoneContents(c *call) error {
 	return c.streamJSON(page)
 }
 
-// packedContent is a [client.ZoneContent] whose records stay compressed until it is encoded.
+// packedContent is a [client.ZoneContent] whose lists stay packed until it is encoded.
 type packedContent struct {
 	client.ZoneContent
-	Records packedRecords `json:"records"`
+	Records *packedList `json:"records"`
+	Objects *packedList `json:"objects"`
 }
 
 func (h *Handler) zoneContents(c *call) (none client.Page[packedContent], _ error) {
@@ -43,23 +44,41 @@ func (h *Handler) zoneContents(c *call) (none client.Page[packedContent], _ erro
 	}
 	reserved := memory.Process().Reserve(c.principal.Workspace)
 	defer reserved.Release()
-	records := map[zone.ID]packedRecords{}
-	pack := func(id zone.ID, r model.RecordRow) (err error) {
-		records[id], err = records[id].with(recordOf(r))
-		return err
+	records := map[zone.ID]*packedList{}
+	recordsOf := func(id zone.ID) *packedList {
+		if records[id] == nil {
+			records[id] = new(packedList)
+		}
+		return records[id]
 	}
+	pack := func(id zone.ID, r model.RecordRow) error { return recordsOf(id).add(recordOf(r)) }
 	l, err := h.plane.Edit().Zones.Contents(c.r.Context(), c.principal, c.args["zone"], page, reserved, pack)
 	if large, ok := errors.AsType[*memory.TooLargeError](err); ok {
 		return none, model.Malformed("", "", "memory_exceeded", "the zone is too large to read at once: %v; give the server more memory", large)
 	}
-	return pageOf(l, func(z edit.Content) packedContent { return packedContent{zoneContentOf(z), records[z.Zone.ID]} }), err
+	if err != nil {
+		return none, err
+	}
+	out := client.Page[packedContent]{Next: cursor(l.Next)}
+	for _, z := range l.Items {
+		content, err := packContent(z, recordsOf(z.Zone.ID))
+		if err != nil {
+			return none, err
+		}
+		out.Items = append(out.Items, content)
+	}
+	return out, nil
 }
 
-// zoneContentOf leaves out the records.
-func zoneContentOf(z edit.Content) client.ZoneContent {
-	out := client.ZoneContent{ID: string(z.Zone.ID), Name: z.Zone.Name.String(), Revision: z.Revision}
+func packContent(z edit.Content, records *packedList) (packedContent, error) {
+	objects := new(packedList)
 	for _, o := range z.Objects {
-		out.Objects = append(out.Objects, client.ZoneObject{Kind: string(o.Kind), Name: o.Name, Value: jsontext.Value(o.Body)})
+		if err := objects.add(client.ZoneObject{Kind: string(o.Kind), Name: o.Name, Value: jsontext.Value(o.Body)}); err != nil {
+			return packedContent{}, err
+		}
 	}
-	return out
+	objects.close()
+	records.close()
+	head := client.ZoneContent{ID: string(z.Zone.ID), Name: z.Zone.Name.String(), Revision: z.Revision}
+	return packedContent{ZoneContent: head, Records: records, Objects: objects}, nil
 }
