@@ -13,7 +13,7 @@ type ZoneContent struct {
 	ID       string       `json:"id"`
 	Name     string       `json:"name"`
 	Revision int64        `json:"revision" doc:"The zone's revision at that moment."`
-	Records  []Record     `json:"records" doc:"All records, in no particular order."`
+	Records  []RecordEdit `json:"records" doc:"All records, in no particular order. Each has its absolute name with a final dot, and no ID."`
 	Objects  []ZoneObject `json:"objects" doc:"All saved objects, in no particular order."`
 }
 

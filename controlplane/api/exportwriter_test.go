@@ -50,10 +50,10 @@ func TestLargeZoneContentsAreStreamedWhole(t *testing.T) {
 		list := func(ctx context.Context, o client.PageOptions) (*client.Page[client.Record], error) {
 			return operator.Records(ctx, z.Name, client.RecordFilter{}, o)
 		}
-		var want []client.Record
+		var want []client.RecordEdit
 		for r, err := range client.All(t.Context(), list) {
 			p.must(err)
-			want = append(want, r)
+			want = append(want, client.RecordEdit{Name: r.Name + ".", Type: r.Type, Content: r.Content, TTL: r.TTL, Proxied: r.Proxied})
 		}
 		if !slices.Equal(z.Records, want) {
 			t.Errorf("%s: its %d records differ from the %d of its listing", z.Name, len(z.Records), len(want))

@@ -51,7 +51,7 @@ func (h *Handler) zoneContents(c *call) (none client.Page[packedContent], _ erro
 		}
 		return records[id]
 	}
-	pack := func(id zone.ID, r model.RecordRow) error { return recordsOf(id).add(recordOf(r)) }
+	pack := func(id zone.ID, r model.RecordRow) error { return recordsOf(id).add(exportedRecord(r)) }
 	l, err := h.plane.Edit().Zones.Contents(c.r.Context(), c.principal, c.args["zone"], page, reserved, pack)
 	if large, ok := errors.AsType[*memory.TooLargeError](err); ok {
 		return none, model.Malformed("", "", "memory_exceeded", "the zone is too large to read at once: %v; give the server more memory", large)
@@ -68,6 +68,14 @@ func (h *Handler) zoneContents(c *call) (none client.Page[packedContent], _ erro
 		out.Items = append(out.Items, content)
 	}
 	return out, nil
+}
+
+// exportedRecord leaves out the ID, which is random and would take most of a packed zone's memory.
+func exportedRecord(r model.RecordRow) client.RecordEdit {
+	return client.RecordEdit{
+		Name: r.Name.String() + ".", Type: r.Type.String(), Content: r.Content,
+		TTL: r.EffectiveTTL(), Proxied: r.Proxied, ZeroTTL: r.ZeroTTL,
+	}
 }
 
 func packContent(z edit.Content, records *packedList) (packedContent, error) {

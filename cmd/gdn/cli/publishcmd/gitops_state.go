@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/cli/cmdutil"
@@ -53,14 +54,15 @@ func zoneOf(content client.ZoneContent) (*gitops.Zone, error) {
 	}
 	z := gitops.NewZone(apex)
 	z.ID, z.Revision = zone.ID(content.ID), content.Revision
+	z.Records = slices.Grow(z.Records, len(content.Records))
 	for _, r := range content.Records {
-		text := zone.RecordText{Name: r.Name + ".", Type: r.Type, Content: r.Content, TTL: r.TTL, Proxied: r.Proxied, ZeroTTL: r.ZeroTTL}
+		text := zone.RecordText{Name: r.Name, Type: r.Type, Content: r.Content, TTL: r.TTL, Proxied: r.Proxied, ZeroTTL: r.ZeroTTL}
 		if t, err := zone.ParseRRType(r.Type); err == nil {
 			text.Content = zone.WrittenContent(t, r.Content)
 		}
 		record, err := text.Parse(apex)
 		if err != nil {
-			return nil, fmt.Errorf("record %s: %w", RecordLine(r), err)
+			return nil, fmt.Errorf("record %s %s %s: %w", r.Name, r.Type, r.Content, err)
 		}
 		z.Records = append(z.Records, record)
 	}
