@@ -45,7 +45,7 @@ func (s *Zones) Contents(ctx context.Context, p model.Principal, only string, pa
 			return out, nil
 		}
 		var cost int64
-		content, err := s.store.ScanZone(ctx, p.Workspace, row.ID, func(r model.RecordRow) error {
+		content, err := s.updated.ScanUpdatedZone(ctx, p.Workspace, row.ID, func(r model.RecordRow) error {
 			cost += savedRecordCost(r)
 			return sink(row.ID, r)
 		})

@@ -40,9 +40,6 @@ type Store interface {
 	// ReadZone returns a zone's content from one consistent read, or ErrNotFound if the zone is not
 	// in workspace ws.
 	ReadZone(ctx context.Context, ws string, id zone.ID) (model.ZoneContent, error)
-	// ScanZone is like ReadZone, but passes each record to visit instead of returning it. It calls
-	// visit during the transaction, so visit must not block.
-	ScanZone(ctx context.Context, ws string, id zone.ID, visit func(model.RecordRow) error) (model.ZoneContent, error)
 	// SyncBase returns the entries of a zone's change.SyncBase. Each write of an object maintains them.
 	SyncBase(ctx context.Context, id zone.ID) ([]model.ObjectRow, error)
 	// ChangeZones saves the changes in order, with their audit entries, in one transaction. It

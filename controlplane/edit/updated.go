@@ -17,6 +17,9 @@ import (
 type UpdatedReader interface {
 	// UpdatedRecords returns the selected records, or all for the zero Selector.
 	UpdatedRecords(ctx context.Context, ws string, id zone.ID, s Selector) ([]model.RecordRow, error)
+	// ScanUpdatedZone is like Store.ReadZone, but passes each record to visit instead of returning it.
+	// It calls visit during the transaction, so visit must not block.
+	ScanUpdatedZone(ctx context.Context, ws string, id zone.ID, visit func(model.RecordRow) error) (model.ZoneContent, error)
 }
 
 // explainMissing adds the cause to the error of an edit whose records are listed, but only in the log.

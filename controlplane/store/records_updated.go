@@ -131,15 +131,17 @@ func (s updatedSet) after(update *change.Change, op change.Op, saved map[string]
 	return next
 }
 
+func (u updatedSets) replaces(saved model.RecordRow) bool {
+	_, isUpdated := u.sets[change.SetOf(saved.Record)]
+	return isUpdated
+}
+
 // applyTo returns saved rows with the updates. selects is the condition by which they were read.
 func (u updatedSets) applyTo(rows []model.RecordRow, selects func(model.RecordRow) bool) []model.RecordRow {
 	if len(u.sets) == 0 {
 		return rows
 	}
-	rows = slices.DeleteFunc(rows, func(r model.RecordRow) bool {
-		_, isUpdated := u.sets[change.SetOf(r.Record)]
-		return isUpdated
-	})
+	rows = slices.DeleteFunc(rows, u.replaces)
 	for _, s := range u.sets {
 		for _, r := range s.rows {
 			if selects(r) {
@@ -195,4 +197,28 @@ func (s folds) UpdatedRecords(ctx context.Context, ws string, id zone.ID, sel ed
 		return err
 	})
 	return rows, during("read records of zone "+string(id), err)
+}
+
+func (s folds) ScanUpdatedZone(ctx context.Context, ws string, id zone.ID, visit func(model.RecordRow) error) (c model.ZoneContent, err error) {
+	err = s.db.read(ctx, func(q querier) (err error) {
+		if c, err = q.contentWithoutRecords(ctx, ws, id); err != nil {
+			return err
+		}
+		updated, err := q.updatedSets(ctx, id)
+		if err != nil {
+			return err
+		}
+		for _, r := range updated.applyTo(nil, func(model.RecordRow) bool { return true }) {
+			if err := visit(r); err != nil {
+				return err
+			}
+		}
+		return q.eachRecord(bulk(ctx), inZone(id), 0, func(r model.RecordRow) error {
+			if updated.replaces(r) {
+				return nil
+			}
+			return visit(r)
+		})
+	})
+	return c, during("read zone "+string(id), err)
 }

@@ -13,39 +13,31 @@ import (
 
 // ReadZone implements edit.Store.
 func (db *DB) ReadZone(ctx context.Context, ws string, id zone.ID) (model.ZoneContent, error) {
-	var records []model.RecordRow
-	c, err := db.ScanZone(ctx, ws, id, func(r model.RecordRow) error {
-		records = append(records, r)
-		return nil
-	})
-	if err != nil {
-		return model.ZoneContent{}, err
-	}
-	c.Records = records
-	return c, nil
-}
-
-// ScanZone implements edit.Store.
-func (db *DB) ScanZone(ctx context.Context, ws string, id zone.ID, visit func(model.RecordRow) error) (model.ZoneContent, error) {
 	var c model.ZoneContent
 	err := db.read(ctx, func(q querier) (err error) {
-		if c.Revision, err = q.zoneRevision(ctx, ws, id); err != nil {
+		if c, err = q.contentWithoutRecords(ctx, ws, id); err != nil {
 			return err
 		}
-		if err := q.eachRecord(bulk(ctx), inZone(id), 0, visit); err != nil {
-			return err
-		}
-		return q.each(bulk(ctx), func(rows *sql.Rows) error {
-			var o model.ObjectRow
-			err := rows.Scan(&o.Kind, &o.Name, &o.Body, &o.Revision)
-			c.Objects = append(c.Objects, o)
-			return err
-		}, `SELECT kind, name, body, revision FROM edge.object WHERE zone_id = $1`, string(id))
+		c.Records, err = q.records(bulk(ctx), inZone(id), 0)
+		return err
 	})
 	if err != nil {
 		return model.ZoneContent{}, fmt.Errorf("read zone %s: %w", id, err)
 	}
 	return c, nil
+}
+
+func (q querier) contentWithoutRecords(ctx context.Context, ws string, id zone.ID) (c model.ZoneContent, err error) {
+	if c.Revision, err = q.zoneRevision(ctx, ws, id); err != nil {
+		return c, err
+	}
+	err = q.each(bulk(ctx), func(rows *sql.Rows) error {
+		var o model.ObjectRow
+		err := rows.Scan(&o.Kind, &o.Name, &o.Body, &o.Revision)
+		c.Objects = append(c.Objects, o)
+		return err
+	}, `SELECT kind, name, body, revision FROM edge.object WHERE zone_id = $1`, string(id))
+	return c, err
 }
 
 // ChangeZones implements edit.Store.

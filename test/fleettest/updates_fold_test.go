@@ -3,6 +3,8 @@ package fleettest_test
 import (
 	"crypto/rand"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -146,7 +148,11 @@ func TestFoldChangesNothingForReaders(t *testing.T) {
 				}
 				if o.Cursor = page.Next; o.Cursor == "" {
 					export, _ := editor.gdn(exitGood, "zone", "export", u.zone)
-					return append(lines, export)
+					dir := t.TempDir()
+					editor.gdn(exitGood, "export", u.zone, "-o", dir)
+					yaml, err := os.ReadFile(filepath.Join(dir, u.zone+".yaml"))
+					f.Must(yaml, err)
+					return append(lines, export, string(yaml))
 				}
 			}
 		}
