@@ -55,7 +55,6 @@ func (f fleet) liveContent() map[string]string {
 	f.Must(page, err)
 	content := map[string]string{}
 	for _, r := range page.Items[0].Records {
-		r.ID = ""
 		content[fmt.Sprintln("record", r.Name, r.Type, r.Content)] = fmt.Sprint(r)
 	}
 	for _, o := range page.Items[0].Objects {
