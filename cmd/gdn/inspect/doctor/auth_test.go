@@ -3,6 +3,7 @@ package doctor_test
 import (
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -62,5 +63,27 @@ func TestSaysWhatAStrangerGets(t *testing.T) {
 			s.want(report, "auth", doctor.OK, "custom rule 1: a stranger gets 401")
 		}
 		s.want(s.doctor("example.com"), "auth", doctor.Skipped, "custom rule 2 was not tested")
+	})
+}
+
+func TestSignInThatAwaitsACertificateIsNoFaultOfTheOrigin(t *testing.T) {
+	withSite(t, func(s *site) {
+		service := s.Serve(":0", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
+		s.write("users", "alice:$2y$05$c4WoMPo3SXsafkva.HHa6uXQZWr7oboPiC2bT/r7q1BB8I2s0BRqC\n")
+		for host, auth := range map[string]string{
+			"password.example.com": "--htpasswd " + filepath.Join(s.dir, "users"),
+			"sso.example.com":      "--forward-auth " + service + "/verify",
+		} {
+			s.gdn("site add " + host + " --origin " + s.origin + " " + auth)
+			s.publish()
+			report := s.doctor(host)
+			s.want(report, "certificate", doctor.Warning, "GUARDYN_ACME_EMAIL")
+			s.want(report, "origin", doctor.Skipped, "503", "sign-in is required")
+		}
+
+		s.respond(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
+		s.gdn("site set password.example.com --path /open --public")
+		s.publish()
+		s.want(s.doctor("http://password.example.com/open"), "origin", doctor.Failed, "/open returned 503")
 	})
 }

@@ -73,6 +73,8 @@ func (h *host) checkOrigin(ctx context.Context, v visit) Step {
 			plainly("unless that is intended, remove it").by(remedy.EditSite)
 	case fromConfiguration(route, last):
 		return Skipped.saying("%s from a rule, so the origin was not contacted", last)
+	case h.signInAwaitsCertificate(last, route): // the step about the certificate has the fix
+		return Skipped.saying("%s: %s", last, signInRequired)
 	case last.status == http.StatusLoopDetected && len(route.AuthPools) > 0:
 		return Failed.saying("%s: the authentication service or the origin leads back to a node", last).
 			fix("give that server's own address, and not the URL of a site").by(remedy.EditSite)
