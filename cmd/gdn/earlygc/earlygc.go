@@ -5,13 +5,14 @@
 package earlygc
 
 import (
+	"runtime"
 	"runtime/debug"
 	"time"
 )
 
 const (
-	// raisedPercent postpones the first collection from 4 MB to 16 MB.
-	raisedPercent = 400
+	// raisedPercent postpones the first collection from 4 MB to 8 MB.
+	raisedPercent = 200
 	// period outlasts most commands, and ends before a server has work.
 	period = 200 * time.Millisecond
 )
@@ -19,11 +20,14 @@ const (
 // configured is the setting of GOGC.
 var configured = debug.SetGCPercent(raisedPercent)
 
-// EndSoon restores the configured setting after a moment, unless a command has chosen another by then.
+// EndSoon restores the configured setting after the first collection or a moment, unless a command has
+// chosen another by then.
 func EndSoon() {
-	time.AfterFunc(period, func() {
+	timer := time.AfterFunc(period, func() {
 		if chosen := debug.SetGCPercent(configured); chosen != raisedPercent {
 			debug.SetGCPercent(chosen)
 		}
 	})
+	// A command that fills the heap sooner would otherwise grow to several times its live data.
+	runtime.AddCleanup(new(*int), func(t *time.Timer) { t.Reset(0) }, timer)
 }
