@@ -65,6 +65,27 @@ func TestLargeZoneContentsAreStreamedWhole(t *testing.T) {
 	}
 }
 
+func TestPageOfZoneContentsEndsAfterALargeZone(t *testing.T) {
+	p := newPlane(t)
+	p.importLargeZone()
+	operator := p.client("operator")
+	_, err := operator.CreateZone(t.Context(), client.NewZone{Name: "z.example"})
+	p.must(err)
+
+	var options client.PageOptions
+	for _, want := range []string{"example.com", "z.example"} {
+		page, err := operator.ZoneContents(t.Context(), "", options)
+		p.must(err)
+		if len(page.Items) != 1 || page.Items[0].Name != want {
+			t.Fatalf("got a page of %d zones, want only %s", len(page.Items), want)
+		}
+		options.Cursor = page.Next
+	}
+	if options.Cursor != "" {
+		t.Errorf("the last page has the cursor %q", options.Cursor)
+	}
+}
+
 func TestExportWaitsForASlowReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPlane(t, inMemory)

@@ -12,7 +12,7 @@ import (
 )
 
 // contentPageCost ends a page of Contents after the zone with which it takes this many bytes of memory.
-const contentPageCost = 16 << 20
+const contentPageCost = 1 << 20
 
 // Content is a saved zone from one consistent read. It has only what its reader may see of each object.
 type Content struct {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -58,85 +57,107 @@ On a server that is only a node, the command exports what that node serves, with
 }
 
 func (a *Commands) exportZones(ctx context.Context, c *client.Client, zones []string, dir string, version uint64) error {
-	read := func(name string) (*gitops.Zone, error) { return a.ReadZoneAt(ctx, c, name, version) }
-	if version == 0 {
-		saved, err := savedZones(ctx, c, zones)
-		if err != nil {
-			return err
+	out := &zoneExport{dir: dir, files: map[string][]byte{}}
+	add := func(z *gitops.Zone) error {
+		if err := markPausesOfSyncs(ctx, c, z); err != nil {
+			return fmt.Errorf("zone %s: %w", z.Name, err)
 		}
-		zones = slices.Sorted(maps.Keys(saved))
-		read = func(name string) (*gitops.Zone, error) { return saved[name], nil }
-	} else if len(zones) == 0 {
-		published, err := c.VersionZones(ctx, version)
-		if err != nil {
-			return err
-		}
-		zones = published.Zones
+		return a.addZone(out, z)
 	}
-	return a.writeZones(zones, dir, func(name string) (*gitops.Zone, error) {
-		z, err := read(name)
-		if err != nil {
-			return nil, err
-		}
-		return z, markPausesOfSyncs(ctx, c, z)
-	})
+	var err error
+	if version == 0 {
+		err = eachSavedZone(ctx, c, zones, add)
+	} else {
+		err = a.eachPublishedZone(ctx, c, zones, version, add)
+	}
+	if err != nil {
+		return err
+	}
+	return a.writeExport(out)
 }
 
-// savedZones returns the zones with the given names or IDs, by name. Without any, it returns all.
-func savedZones(ctx context.Context, c *client.Client, refs []string) (map[string]*gitops.Zone, error) {
+// eachSavedZone visits the zones with the given names or IDs. Without any, it visits all.
+func eachSavedZone(ctx context.Context, c *client.Client, refs []string, visit func(*gitops.Zone) error) error {
 	if slices.Contains(refs, "") { // as from an unset variable, which must not select every zone
-		return nil, errors.New("the name of a zone is empty")
+		return errors.New("the name of a zone is empty")
 	}
 	if len(refs) == 0 {
 		refs = []string{""}
 	}
-	byName := map[string]*gitops.Zone{}
 	for _, ref := range refs {
-		zones, err := publishcmd.SavedZones(ctx, c, ref)
-		if err != nil && ref != "" {
-			err = fmt.Errorf("zone %s: %w", ref, err)
-		}
-		if err != nil {
-			return nil, err
-		}
-		for _, z := range zones {
-			byName[z.Name.String()] = z
+		for z, err := range publishcmd.SavedZones(ctx, c, ref) {
+			if err != nil && ref != "" {
+				err = fmt.Errorf("zone %s: %w", ref, err)
+			}
+			if err != nil {
+				return err
+			}
+			if err := visit(z); err != nil {
+				return err
+			}
 		}
 	}
-	return byName, nil
+	return nil
 }
 
-// writeZones reads every zone before it writes the first file.
-func (a *Commands) writeZones(zones []string, dir string, read func(name string) (*gitops.Zone, error)) error {
-	files := map[string][]byte{}
-	var order []string
-	for _, name := range zones {
-		state, err := read(name)
-		if err != nil {
-			return fmt.Errorf("zone %s: %w", name, err)
-		}
-		if existing, err := textfile.ReadFile(filepath.Join(dir, zoneFileName(state.Name.String())), publishcmd.MaxZoneYAML); err == nil {
-			state.IgnoreLike(existing)
-		}
-		a.noteExportedPauses(state)
-		text, modules, err := formatZone(state)
+// eachPublishedZone visits the named zones of a version. Without names, it visits all.
+func (a *Commands) eachPublishedZone(ctx context.Context, c *client.Client, names []string, version uint64, visit func(*gitops.Zone) error) error {
+	if len(names) == 0 {
+		published, err := c.VersionZones(ctx, version)
 		if err != nil {
 			return err
 		}
-		path := zoneFileName(state.Name.String())
-		if _, twice := files[path]; twice {
-			continue
-		}
-		files[path] = []byte(text)
-		for module, data := range modules {
-			if _, there := files[module]; !there {
-				files[module] = data
-				order = append(order, module)
-			}
-		}
-		// Write the zone file after the modules that it references.
-		order = append(order, path)
+		names = published.Zones
 	}
+	for _, name := range names {
+		z, err := a.ReadZoneAt(ctx, c, name, version)
+		if err != nil {
+			return fmt.Errorf("zone %s: %w", name, err)
+		}
+		if err := visit(z); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// zoneExport holds the files of an export, so that none is written before every zone is read. A zone
+// takes much less memory as text than decoded.
+type zoneExport struct {
+	dir   string
+	files map[string][]byte
+	order []string // in which to write the files
+	zones int
+}
+
+func (a *Commands) addZone(out *zoneExport, state *gitops.Zone) error {
+	path := zoneFileName(state.Name.String())
+	if _, twice := out.files[path]; twice {
+		return nil
+	}
+	if existing, err := textfile.ReadFile(filepath.Join(out.dir, path), publishcmd.MaxZoneYAML); err == nil {
+		state.IgnoreLike(existing)
+	}
+	a.noteExportedPauses(state)
+	text, modules, err := formatZone(state)
+	if err != nil {
+		return err
+	}
+	out.files[path] = []byte(text)
+	for module, data := range modules {
+		if _, there := out.files[module]; !there {
+			out.files[module] = data
+			out.order = append(out.order, module)
+		}
+	}
+	// Write the zone file after the modules that it references.
+	out.order = append(out.order, path)
+	out.zones++
+	return nil
+}
+
+func (a *Commands) writeExport(out *zoneExport) error {
+	dir, files := out.dir, out.files
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -144,7 +165,7 @@ func (a *Commands) writeZones(zones []string, dir string, read func(name string)
 		return err
 	}
 	written := 0
-	for _, path := range order {
+	for _, path := range out.order {
 		if err := a.keepComments(filepath.Join(dir, path), files[path]); err != nil {
 			return err
 		}
@@ -156,7 +177,7 @@ func (a *Commands) writeZones(zones []string, dir string, read func(name string)
 			written++
 		}
 	}
-	a.Printf("%s in %s, %s written\n", cmdutil.Count(len(zones), "zone"), dir, cmdutil.Count(written, "file"))
+	a.Printf("%s in %s, %s written\n", cmdutil.Count(out.zones, "zone"), dir, cmdutil.Count(written, "file"))
 	return a.noteStrangers(dir, files)
 }
 

@@ -151,21 +151,34 @@ func (a *Commands) exportFromNode(ctx context.Context, home joinhost.Home, names
 	if len(names) == 0 {
 		names = slices.Sorted(maps.Keys(documents))
 	}
-	err = a.writeZones(names, dir, func(text string) (*gitops.Zone, error) {
-		name, err := zone.ParseName(text)
-		if err != nil || documents[name.String()] == nil {
-			return nil, errors.New("this node does not serve it")
+	out := &zoneExport{dir: dir, files: map[string][]byte{}}
+	for _, name := range names {
+		z, err := servedZone(documents, name)
+		if err != nil {
+			return fmt.Errorf("zone %s: %w", name, err)
 		}
-		var r gitops.Reader
-		r.AddJSON(text, documents[name.String()])
-		zones, problems := r.Zones()
-		if len(problems) > 0 {
-			return nil, errors.New(problems[0].Message)
+		if err := a.addZone(out, z); err != nil {
+			return err
 		}
-		return zones[0], nil
-	})
+	}
+	err = a.writeExport(out)
 	if err == nil {
 		a.Notef(nodeExportGaps, export.Version)
 	}
 	return err
+}
+
+// servedZone decodes one of a node's documents, which are keyed by the zones' names.
+func servedZone(documents map[string][]byte, text string) (*gitops.Zone, error) {
+	name, err := zone.ParseName(text)
+	if err != nil || documents[name.String()] == nil {
+		return nil, errors.New("this node does not serve it")
+	}
+	var r gitops.Reader
+	r.AddJSON(text, documents[name.String()])
+	zones, problems := r.Zones()
+	if len(problems) > 0 {
+		return nil, errors.New(problems[0].Message)
+	}
+	return zones[0], nil
 }

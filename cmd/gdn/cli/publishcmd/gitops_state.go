@@ -3,6 +3,7 @@ package publishcmd
 import (
 	"context"
 	"fmt"
+	"iter"
 	"net/http"
 	"slices"
 
@@ -16,22 +17,28 @@ import (
 // ReadAttempts limits attempts to read a zone that is being edited concurrently.
 const ReadAttempts = 5
 
-// SavedZones returns the saved zone with the given name or ID, or all of them if that is empty.
-func SavedZones(ctx context.Context, c *client.Client, only string) (zones []*gitops.Zone, _ error) {
+// SavedZones yields the saved zone with the given name or ID, or all of them if that is empty. It ends
+// after an error.
+func SavedZones(ctx context.Context, c *client.Client, only string) iter.Seq2[*gitops.Zone, error] {
 	list := func(ctx context.Context, o client.PageOptions) (*client.Page[client.ZoneContent], error) {
 		return c.ZoneContents(ctx, only, o)
 	}
-	for content, err := range client.All(ctx, list) {
-		if err != nil {
-			return nil, explainUnreadZones(ctx, c, err)
+	return func(yield func(*gitops.Zone, error) bool) {
+		for content, err := range client.All(ctx, list) {
+			if err != nil {
+				yield(nil, explainUnreadZones(ctx, c, err))
+				return
+			}
+			z, err := zoneOf(content)
+			if err != nil {
+				yield(nil, fmt.Errorf("invalid zone %s from the control plane: %w", content.Name, err))
+				return
+			}
+			if !yield(z, nil) {
+				return
+			}
 		}
-		z, err := zoneOf(content)
-		if err != nil {
-			return nil, fmt.Errorf("invalid zone %s from the control plane: %w", content.Name, err)
-		}
-		zones = append(zones, z)
 	}
-	return zones, nil
 }
 
 // explainUnreadZones replaces the error of a control plane that lacks the route, which would blame the token.
