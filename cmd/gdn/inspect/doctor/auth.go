@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -107,27 +106,6 @@ func (z *zoneRun) savedSites(ctx context.Context, name zone.Name) (sites []clien
 		}
 	}
 	return sites, nil
-}
-
-// signInAwaitsCertificate reports whether a response is the 503 that an HTTPS-only site sends in place
-// of a 401 until it has a certificate.
-func (h *host) signInAwaitsCertificate(response hop, route *client.RuleTestResult) bool {
-	awaitsHTTPS := h.site != nil && h.site.Config.HTTPSOnly && !h.hasCertificate
-	if !awaitsHTTPS || response.url.Scheme != "http" || response.status != http.StatusServiceUnavailable {
-		return false
-	}
-	return len(route.AuthPools) > 0 || isProtectedPath(h.site.Config, response.url.Path)
-}
-
-func isProtectedPath(c client.SiteConfig, path string) bool {
-	longest, protected := "", c.Auth != nil
-	for prefix, p := range c.Paths {
-		decides := p.Auth != nil || p.Public
-		if decides && isUnder(path, prefix) && len(prefix) > len(longest) {
-			longest, protected = prefix, p.Auth != nil
-		}
-	}
-	return protected
 }
 
 func protectedPrefixes(c client.SiteConfig) (prefixes []string) {

@@ -66,24 +66,37 @@ func TestSaysWhatAStrangerGets(t *testing.T) {
 	})
 }
 
-func TestSignInThatAwaitsACertificateIsNoFaultOfTheOrigin(t *testing.T) {
+func TestSiteThatAwaitsItsCertificate(t *testing.T) {
 	withSite(t, func(s *site) {
-		service := s.Serve(":0", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
-		s.write("users", "alice:$2y$05$c4WoMPo3SXsafkva.HHa6uXQZWr7oboPiC2bT/r7q1BB8I2s0BRqC\n")
-		for host, auth := range map[string]string{
-			"password.example.com": "--htpasswd " + filepath.Join(s.dir, "users"),
-			"sso.example.com":      "--forward-auth " + service + "/verify",
-		} {
-			s.gdn("site add " + host + " --origin " + s.origin + " " + auth)
-			s.publish()
-			report := s.doctor(host)
-			s.want(report, "certificate", doctor.Warning, "GUARDYN_ACME_EMAIL")
-			s.want(report, "origin", doctor.Skipped, "503", "sign-in is required")
+		returns := func(status int) string {
+			return "http://" + s.Serve(":0", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
 		}
-
-		s.respond(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
-		s.gdn("site set password.example.com --path /open --public")
+		s.write("users", "alice:$2y$05$c4WoMPo3SXsafkva.HHa6uXQZWr7oboPiC2bT/r7q1BB8I2s0BRqC\n")
+		origin, password := "--origin "+s.origin, " --htpasswd "+filepath.Join(s.dir, "users")
+		sso := func(status int) string { return " --forward-auth " + returns(status) + "/verify" }
+		cases := []struct {
+			name, options string
+			step          string
+			want          doctor.Status
+			text          string
+		}{
+			{"password", origin + password, "origin", doctor.Skipped, "sign-in is required"},
+			{"sso", origin + sso(401), "origin", doctor.Skipped, "sign-in is required"},
+			{"portal", origin + sso(401) + " --sign-in https://id.example.net/", "origin", doctor.Skipped, "sign-in is required"},
+			{"broken-origin", "--origin " + returns(503) + sso(200), "origin", doctor.Failed, "returned 503"},
+			{"broken-sso", origin + sso(503), "origin", doctor.Failed, "returned 503"},
+			{"paused", origin + password + " --maintenance", "origin", doctor.Warning, "in maintenance"},
+			{"blocked", origin, "rules", doctor.Failed, "block"},
+		}
+		for _, c := range cases {
+			s.gdn("site add " + c.name + ".example.com " + c.options)
+		}
+		s.rules("custom", `{expression: 'http.host == "blocked.example.com"', action: block}`)
 		s.publish()
-		s.want(s.doctor("http://password.example.com/open"), "origin", doctor.Failed, "/open returned 503")
+		for _, c := range cases {
+			report := s.doctor(c.name + ".example.com")
+			s.want(report, "certificate", doctor.Warning, "GUARDYN_ACME_EMAIL")
+			s.want(report, c.step, c.want, c.text)
+		}
 	})
 }

@@ -56,7 +56,7 @@ func (h *host) checkOrigin(ctx context.Context, v visit) Step {
 	case last.stage < awaitingHeader, badCertificate:
 		return h.askOperator(s, "check the nodes")
 	}
-	route, err := h.simulate(ctx, last.url)
+	route, err := h.route(ctx, last.url)
 	if err != nil {
 		route = new(client.RuleTestResult) // the outcome holds, although its cause is less certain
 	}
@@ -73,7 +73,7 @@ func (h *host) checkOrigin(ctx context.Context, v visit) Step {
 			plainly("unless that is intended, remove it").by(remedy.EditSite)
 	case fromConfiguration(route, last):
 		return Skipped.saying("%s from a rule, so the origin was not contacted", last)
-	case h.signInAwaitsCertificate(last, route): // the step about the certificate has the fix
+	case h.withholdsSignIn(ctx, v, route): // the step about the certificate has the fix
 		return Skipped.saying("%s: %s", last, signInRequired)
 	case last.status == http.StatusLoopDetected && len(route.AuthPools) > 0:
 		return Failed.saying("%s: the authentication service or the origin leads back to a node", last).
@@ -105,7 +105,7 @@ func (h *host) checkSource(ctx context.Context, v visit) Step {
 		}
 		h.responded.Store(hop.url.Hostname(), true)
 		var err error
-		if route, err = h.simulate(ctx, hop.url); err != nil {
+		if route, err = h.route(ctx, hop.url); err != nil {
 			return Skipped.saying("%s, but its source is unknown: %v", hop, err)
 		}
 		if len(route.AuthPools) > 0 && hop.location != nil && !fromConfiguration(route, hop) {

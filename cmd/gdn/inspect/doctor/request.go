@@ -57,6 +57,8 @@ type hop struct {
 	err   error // nil if the stage is complete
 	chain []*x509.Certificate
 
+	claimsHTTPS bool // the request says that it reached a proxy over HTTPS
+
 	status       int
 	location     *url.URL // nil unless the response is a usable redirect
 	cached       bool
@@ -70,9 +72,14 @@ type hop struct {
 
 // request sends a GET request for u to address, on a connection of its own. jar may be nil.
 func (z *zoneRun) request(ctx context.Context, address netip.AddrPort, u *url.URL, jar http.CookieJar) hop {
+	return z.send(ctx, address, hop{url: u}, jar)
+}
+
+// send makes the request that result describes, and returns result with the outcome.
+func (z *zoneRun) send(ctx context.Context, address netip.AddrPort, result hop, jar http.CookieJar) hop {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	result := hop{url: u, mark: reachcheck.Mark(z.nodes.MarkKey, strings.ToLower(u.Hostname()), time.Now())}
+	result.mark = reachcheck.Mark(z.nodes.MarkKey, strings.ToLower(result.url.Hostname()), time.Now())
 	conn, err := result.connect(ctx, z.Network, address)
 	if err != nil {
 		result.err = err
@@ -114,6 +121,9 @@ func (h *hop) exchange(ctx context.Context, conn net.Conn, jar http.CookieJar, l
 		return err
 	}
 	r.Header = http.Header{"User-Agent": {userAgent}, "Accept": {"text/html,*/*"}, reachcheck.MarkHeader: {h.mark}}
+	if h.claimsHTTPS {
+		r.Header.Set("X-Forwarded-Proto", "https")
+	}
 	if jar != nil {
 		for _, cookie := range jar.Cookies(h.url) {
 			r.AddCookie(cookie)

@@ -50,7 +50,7 @@ func (h *host) checkRules(ctx context.Context, v visit) Step {
 			last = hop
 		}
 	}
-	result, err := h.simulate(ctx, last.url)
+	result, err := h.route(ctx, last.url)
 	if err != nil {
 		return unchecked(err)
 	}
@@ -58,7 +58,7 @@ func (h *host) checkRules(ctx context.Context, v visit) Step {
 	if rule == nil {
 		return OK.saying("no saved rule blocks or redirects GET %s", show(last.url))
 	}
-	other, err := h.simulate(ctx, last.url.ResolveReference(&url.URL{Path: otherPath}))
+	other, err := h.route(ctx, last.url.ResolveReference(&url.URL{Path: otherPath}))
 	if err != nil {
 		return unchecked(err)
 	}
