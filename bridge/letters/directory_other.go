@@ -1,6 +1,6 @@
 //go:build !unix
 
-package writable
+package letters
 
 import "os"
 
