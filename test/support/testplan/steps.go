@@ -31,7 +31,7 @@ func Landing(c Change) []Step {
 	return []Step{{
 		Name: "core", Concerned: true, Make: []string{"test"}, Idle: []string{"analyse"},
 		Tests: []Selection{
-			plain.of(afterQuick.except(in("barrier/sim"))),
+			plain.of(anyOf(afterQuick.except(in("barrier/sim")), otherBuilds.and(named("OtherPlatforms")))),
 			integration.of(anyOf(compatCore, in("tools/ci"), c.editedFile)),
 			acceptance.of(c.editedFile),
 		},
