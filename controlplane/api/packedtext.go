@@ -15,8 +15,8 @@ const packedBlock = 32 << 10
 var blockSeed = maphash.MakeSeed()
 
 // packedText holds an export while its client reads it. An export is read whole before any of it is
-// sent, so that a slow client cannot keep a database transaction open. The text is compressed, and
-// exports share their equal blocks, so many slow clients take little more memory than one.
+// sent, so that a slow client cannot keep a database transaction open. The text is compressed in blocks.
+// Concurrent exports keep one copy of each identical block, so many slow clients cost little more than one.
 type packedText struct {
 	blocks    []unique.Handle[string] // each is compressed, and has whole lines
 	tail      []byte                  // the text after those
@@ -37,7 +37,7 @@ func (p *packedText) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// endsBlock depends only on the line, so an edit of a zone changes only the blocks around it.
+// endsBlock picks block boundaries by content, not by offset, so an edit changes only the blocks around it.
 func endsBlock(line []byte) bool {
 	return maphash.Bytes(blockSeed, line)%packedBlock < uint64(len(line))
 }

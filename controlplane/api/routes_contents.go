@@ -30,7 +30,7 @@ func (h *Handler) serveZoneContents(c *call) error {
 	return c.streamJSON(page)
 }
 
-// packedContent is a [client.ZoneContent] whose lists stay packed until it is encoded.
+// packedContent is a [client.ZoneContent] whose records and objects stay compressed until it is sent.
 type packedContent struct {
 	client.ZoneContent
 	Records *packedList `json:"records"`
@@ -70,7 +70,7 @@ func (h *Handler) zoneContents(c *call) (none client.Page[packedContent], _ erro
 	return out, nil
 }
 
-// exportedRecord leaves out the ID, which is random and would take most of a packed zone's memory.
+// exportedRecord omits the record's ID. IDs do not compress, so they would take most of an export's memory.
 func exportedRecord(r model.RecordRow) client.RecordEdit {
 	return client.RecordEdit{
 		Name: r.Name.String() + ".", Type: r.Type.String(), Content: r.Content,

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// raisedPercent postpones the first collection from 4 MB to 8 MB.
+	// raisedPercent makes the first garbage collection start at a heap of 8 MB instead of 4 MB.
 	raisedPercent = 200
 	// period outlasts most commands, and ends before a server has work.
 	period = 200 * time.Millisecond
@@ -20,8 +20,8 @@ const (
 // configured is the setting of GOGC.
 var configured = debug.SetGCPercent(raisedPercent)
 
-// EndSoon restores the configured setting after the first collection or a moment, unless a command has
-// chosen another by then.
+// EndSoon restores the configured setting after the first collection, or after period if that is
+// sooner. It keeps any other setting that a command has chosen by then.
 func EndSoon() {
 	timer := time.AfterFunc(period, func() {
 		if chosen := debug.SetGCPercent(configured); chosen != raisedPercent {

@@ -121,8 +121,8 @@ func (a *Commands) eachPublishedZone(ctx context.Context, c *client.Client, name
 	return nil
 }
 
-// zoneExport holds the files of an export, so that none is written before every zone is read. A zone
-// takes much less memory as text than decoded.
+// zoneExport holds the files of an export, so that none is written before every zone is read. It keeps
+// their text, which is much smaller than the decoded zones.
 type zoneExport struct {
 	dir   string
 	files map[string][]byte

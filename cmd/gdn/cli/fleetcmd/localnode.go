@@ -168,7 +168,7 @@ func (a *Commands) exportFromNode(ctx context.Context, home joinhost.Home, names
 	return err
 }
 
-// servedZone decodes one of a node's documents, which are keyed by the zones' names.
+// servedZone decodes the zone whose name is text. documents has the JSON of each of the node's zones, by name.
 func servedZone(documents map[string][]byte, text string) (*gitops.Zone, error) {
 	name, err := zone.ParseName(text)
 	if err != nil || documents[name.String()] == nil {

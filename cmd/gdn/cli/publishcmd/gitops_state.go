@@ -17,8 +17,8 @@ import (
 // ReadAttempts limits attempts to read a zone that is being edited concurrently.
 const ReadAttempts = 5
 
-// SavedZones yields the saved zone with the given name or ID, or all of them if that is empty. It ends
-// after an error.
+// SavedZones yields the saved zone whose name or ID is only. If only is empty, it yields every saved
+// zone. It stops after an error.
 func SavedZones(ctx context.Context, c *client.Client, only string) iter.Seq2[*gitops.Zone, error] {
 	list := func(ctx context.Context, o client.PageOptions) (*client.Page[client.ZoneContent], error) {
 		return c.ZoneContents(ctx, only, o)

@@ -8,8 +8,8 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 )
 
-// awaitsHTTPS reports whether u is a plain URL of an HTTPS-only site that cannot use its certificate
-// yet. The nodes serve such a URL instead of redirecting it.
+// awaitsHTTPS reports whether u is an http:// URL of an HTTPS-only site that has no usable certificate
+// yet. Nodes serve such a URL instead of redirecting it to HTTPS.
 func (h *host) awaitsHTTPS(u *url.URL) bool {
 	httpsOnly := h.site != nil && h.site.Config.HTTPSOnly
 	uncertified := h.tls != nil && !h.hasCertificate
@@ -17,7 +17,7 @@ func (h *host) awaitsHTTPS(u *url.URL) bool {
 	return httpsOnly && uncertified && isPlainURL
 }
 
-// route is like simulate, but passes over a redirect to HTTPS that the nodes do not send yet.
+// route is like simulate, but ignores the redirect to HTTPS of a site that has no certificate yet.
 func (h *host) route(ctx context.Context, u *url.URL) (*client.RuleTestResult, error) {
 	result, err := h.simulate(ctx, u)
 	if err != nil || !h.awaitsHTTPS(u) {
@@ -32,7 +32,7 @@ func (h *host) route(ctx context.Context, u *url.URL) (*client.RuleTestResult, e
 }
 
 // withholdsSignIn reports whether a visit ended with the 503 that replaces a sign-in until the site has
-// a certificate. An origin can send 503 too, so it asks again as a client that nodes do let sign in.
+// a certificate. An origin can send 503 too, so it repeats the request with a claim of HTTPS, which gets the 401.
 func (h *host) withholdsSignIn(ctx context.Context, v visit, route *client.RuleTestResult) bool {
 	last := v.last()
 	if last.status != http.StatusServiceUnavailable || !h.awaitsHTTPS(last.url) {
