@@ -63,6 +63,8 @@ type dialect interface {
 	keepTimeout(ctx context.Context, q querier) (restore func() error, err error)
 	// extendIdleTimeout lets the transaction be idle for d longer, if it has such a limit.
 	extendIdleTimeout(ctx context.Context, q querier, d time.Duration) error
+	// dropCache frees the pages that the connection caches in this process.
+	dropCache(ctx context.Context, q querier) error
 }
 
 type postgresDialect struct{}
@@ -132,6 +134,8 @@ func (postgresDialect) extendIdleTimeout(ctx context.Context, q querier, d time.
 		WHERE name = 'idle_in_transaction_session_timeout' AND setting <> '0'`, d.Milliseconds())
 	return err
 }
+
+func (postgresDialect) dropCache(context.Context, querier) error { return nil }
 
 type sqliteDialect struct{}
 
@@ -225,6 +229,11 @@ func (sqliteDialect) extendIdleTimeout(context.Context, querier, time.Duration) 
 
 func (sqliteDialect) keepTimeout(context.Context, querier) (func() error, error) {
 	return func() error { return nil }, nil
+}
+
+func (sqliteDialect) dropCache(ctx context.Context, q querier) error {
+	_, err := q.exec(ctx, `PRAGMA shrink_memory`)
+	return err
 }
 
 // timeArg converts t to a query argument. The zero time becomes NULL.

@@ -199,6 +199,9 @@ func (s folds) UpdatedRecords(ctx context.Context, ws string, id zone.ID, sel ed
 	return rows, during("read records of zone "+string(id), err)
 }
 
+// cachedRows is how many rows of a scan may stay in the page cache. A scan never returns to a page.
+const cachedRows = 1000
+
 func (s folds) ScanUpdatedZone(ctx context.Context, ws string, id zone.ID, visit func(model.RecordRow) error) (c model.ZoneContent, err error) {
 	err = s.db.read(ctx, func(q querier) (err error) {
 		if c, err = q.contentWithoutRecords(ctx, ws, id); err != nil {
@@ -213,7 +216,14 @@ func (s folds) ScanUpdatedZone(ctx context.Context, ws string, id zone.ID, visit
 				return err
 			}
 		}
+		scanned := 0
 		return q.eachRecord(bulk(ctx), inZone(id), 0, func(r model.RecordRow) error {
+			if scanned%cachedRows == 0 {
+				if err := q.dialect.dropCache(ctx, q); err != nil {
+					return err
+				}
+			}
+			scanned++
 			if updated.replaces(r) {
 				return nil
 			}
