@@ -3,7 +3,6 @@ package api
 import (
 	"bytes"
 	"hash/maphash"
-	"io"
 	"unique"
 
 	"github.com/klauspost/compress/snappy"
@@ -14,8 +13,8 @@ const packedBlock = 32 << 10
 
 var blockSeed = maphash.MakeSeed()
 
-// packedText holds an export while its client reads it. An export is read whole before any of it is
-// sent, so that a slow client cannot keep a database transaction open. The text is compressed in blocks.
+// packedText holds an export while its client reads it, so that a slow client cannot keep a database
+// transaction or the decoded records. The text is compressed in blocks.
 // Concurrent exports keep one copy of each identical block, so many slow clients cost little more than one.
 type packedText struct {
 	blocks    []unique.Handle[string] // each is compressed, and has whole lines
@@ -69,11 +68,4 @@ func (p *packedText) eachBlock(visit func([]byte) error) (err error) {
 		}
 	}
 	return nil
-}
-
-func (p *packedText) sendTo(w io.Writer) error {
-	return p.eachBlock(func(text []byte) error {
-		_, err := w.Write(text)
-		return err
-	})
 }

@@ -150,13 +150,11 @@ func (k *keptError) Read(p []byte) (int, error) {
 }
 
 func (h *Handler) exportZone(c *call) error {
-	var file packedText
-	if err := h.plane.Edit().Zones.ExportZoneFile(c.r.Context(), c.principal, c.param("zone"), &file); err != nil {
-		return err
-	}
-	file.close()
 	w := &exportWriter{c: c, contentType: "text/dns"}
-	if err := file.sendTo(w); err != nil {
+	err := sendPacked(w, func(file io.Writer) error {
+		return h.plane.Edit().Zones.ExportZoneFile(c.r.Context(), c.principal, c.param("zone"), file)
+	})
+	if err != nil {
 		return err
 	}
 	w.close()
