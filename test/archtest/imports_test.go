@@ -102,7 +102,7 @@ var only = map[string][]string{
 	"go.opentelemetry.io":      {"internal/sys/telemetry"},
 	"cel.dev/cel-go":           {"internal/syntax/expr", "edge/rules", "bridge/expression"},
 	"github.com/tetratelabs":   {"snapshot", "zone", "edge/function"},
-	"github.com/klauspost":     {"seal", "edge/http/compress", "controlplane/api"},
+	"github.com/klauspost":     {"seal", "edge/http/compress", "controlplane/api", "cmd/gdn/cli/fleetcmd"},
 	"github.com/andybalholm":   {"edge/http/compress"},
 	"github.com/eclipse":       {"bridge/mqtt", "tools/peerbench"},
 	"github.com/nats-io":       {"bridge/nats"},

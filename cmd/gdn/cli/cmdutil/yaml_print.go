@@ -29,8 +29,8 @@ func (a *Invocation) printYAML(v any) error {
 }
 
 // yamlBatch is the number of JSON bytes that are encoded at once. The encoder retains every event
-// of a document, which takes about 200 times that size.
-const yamlBatch = 16 << 10
+// of a document, which takes about 200 times that size, and copies them each time their list grows.
+const yamlBatch = 2 << 10
 
 // FormatYAML converts valid JSON to YAML, preserving field order.
 func FormatYAML(text []byte) (string, error) {

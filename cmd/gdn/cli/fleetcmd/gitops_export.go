@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 
+	"github.com/klauspost/compress/snappy"
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -57,6 +59,8 @@ On a server that is only a node, the command exports what that node serves, with
 }
 
 func (a *Commands) exportZones(ctx context.Context, c *client.Client, zones []string, dir string, version uint64) error {
+	// Formatting allocates so fast that the heap overshoots its goal during each collection.
+	defer debug.SetGCPercent(debug.SetGCPercent(70))
 	out := &zoneExport{dir: dir, files: map[string][]byte{}}
 	add := func(z *gitops.Zone) error {
 		if err := markPausesOfSyncs(ctx, c, z); err != nil {
@@ -122,7 +126,7 @@ func (a *Commands) eachPublishedZone(ctx context.Context, c *client.Client, name
 }
 
 // zoneExport holds the files of an export, so that none is written before every zone is read. It keeps
-// their text, which is much smaller than the decoded zones.
+// their compressed text, which is much smaller than the decoded zones.
 type zoneExport struct {
 	dir   string
 	files map[string][]byte
@@ -143,10 +147,10 @@ func (a *Commands) addZone(out *zoneExport, state *gitops.Zone) error {
 	if err != nil {
 		return err
 	}
-	out.files[path] = []byte(text)
+	out.files[path] = compress([]byte(text))
 	for module, data := range modules {
 		if _, there := out.files[module]; !there {
-			out.files[module] = data
+			out.files[module] = compress(data)
 			out.order = append(out.order, module)
 		}
 	}
@@ -155,6 +159,9 @@ func (a *Commands) addZone(out *zoneExport, state *gitops.Zone) error {
 	out.zones++
 	return nil
 }
+
+// compress copies the result, because the encoder's buffer is as large as its input.
+func compress(data []byte) []byte { return bytes.Clone(snappy.Encode(nil, data)) }
 
 func (a *Commands) writeExport(out *zoneExport) error {
 	dir, files := out.dir, out.files
@@ -166,10 +173,14 @@ func (a *Commands) writeExport(out *zoneExport) error {
 	}
 	written := 0
 	for _, path := range out.order {
-		if err := a.keepComments(filepath.Join(dir, path), files[path]); err != nil {
+		data, err := snappy.Decode(nil, files[path])
+		if err != nil {
 			return err
 		}
-		changed, err := writeChanged(filepath.Join(dir, path), files[path])
+		if err := a.keepComments(filepath.Join(dir, path), data); err != nil {
+			return err
+		}
+		changed, err := writeChanged(filepath.Join(dir, path), data)
 		if err != nil {
 			return err
 		}

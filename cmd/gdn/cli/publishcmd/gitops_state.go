@@ -20,25 +20,22 @@ const ReadAttempts = 5
 // SavedZones yields the saved zone whose name or ID is only. If only is empty, it yields every saved
 // zone. It stops after an error.
 func SavedZones(ctx context.Context, c *client.Client, only string) iter.Seq2[*gitops.Zone, error] {
-	list := func(ctx context.Context, o client.PageOptions) (*client.Page[client.ZoneContent], error) {
-		return c.ZoneContents(ctx, only, o)
-	}
-	return func(yield func(*gitops.Zone, error) bool) {
-		for content, err := range client.All(ctx, list) {
-			if err != nil {
-				yield(nil, explainUnreadZones(ctx, c, err))
-				return
-			}
+	// A whole page is converted first, so that its response is not kept while the caller works on a large zone.
+	return client.All(ctx, func(ctx context.Context, o client.PageOptions) (*client.Page[*gitops.Zone], error) {
+		contents, err := c.ZoneContents(ctx, only, o)
+		if err != nil {
+			return nil, explainUnreadZones(ctx, c, err)
+		}
+		zones := &client.Page[*gitops.Zone]{Next: contents.Next}
+		for _, content := range contents.Items {
 			z, err := zoneOf(content)
 			if err != nil {
-				yield(nil, fmt.Errorf("invalid zone %s from the control plane: %w", content.Name, err))
-				return
+				return nil, fmt.Errorf("invalid zone %s from the control plane: %w", content.Name, err)
 			}
-			if !yield(z, nil) {
-				return
-			}
+			zones.Items = append(zones.Items, z)
 		}
-	}
+		return zones, nil
+	})
 }
 
 // explainUnreadZones replaces the error of a control plane that lacks the route, which would blame the token.
