@@ -74,8 +74,9 @@ func checkQuoting(t RRType, content string) error {
 	if rest, ok := strings.CutPrefix(content, "("); ok && strings.HasPrefix(strings.TrimSpace(rest), `"`) {
 		return errors.New("parentheses are zone file syntax and would be served as data; give only the quoted strings")
 	}
+	first, _ := utf8.DecodeRuneInString(content)
 	// 0x91 to 0x94 are the typographic quotes of Windows-1252.
-	if strings.IndexAny(content, "“”„‟‘’‚«»＂″") == 0 || content != "" && 0x91 <= content[0] && content[0] <= 0x94 {
+	if strings.ContainsRune("“”„‟‘’‚«»＂″", first) || content != "" && 0x91 <= content[0] && content[0] <= 0x94 {
 		return errors.New(`typographic quotes are served as data; quote the value with straight quotes (")`)
 	}
 	return nil
