@@ -14,7 +14,9 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/host/edgehost"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/test/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/test/support/testwait"
 )
 
 // delayVersions makes previews reach the first node before the versions that precede them.
@@ -51,6 +53,8 @@ func (f fleet) interceptVersions(n *rig.Node, edit func(*http.Response)) {
 	}
 	address := f.Serve(":0", proxy.ServeHTTP)
 	n.Reconfigure(func(c *edgehost.EdgeConfig) { c.APIURL = "http://" + address })
+	// Until its first report, the node counts as stopped.
+	testwait.Until(f.t, "the restarted node's report", func() bool { return f.presenceOf(n.Name) != string(nodeproto.Stopped) })
 }
 
 func TestChangeIsNotBlamedForAVersionThatANodeStillInstalls(t *testing.T) {
