@@ -75,8 +75,10 @@ func checkQuoting(t RRType, content string) error {
 		return errors.New("parentheses are zone file syntax and would be served as data; give only the quoted strings")
 	}
 	first, _ := utf8.DecodeRuneInString(content)
+	unicodeQuote := strings.ContainsRune("“”„‟‘’‚«»＂″", first)
 	// 0x91 to 0x94 are the typographic quotes of Windows-1252.
-	if strings.ContainsRune("“”„‟‘’‚«»＂″", first) || content != "" && 0x91 <= content[0] && content[0] <= 0x94 {
+	windowsQuote := content != "" && 0x91 <= content[0] && content[0] <= 0x94
+	if unicodeQuote || windowsQuote {
 		return errors.New(`typographic quotes are served as data; quote the value with straight quotes (")`)
 	}
 	return nil
