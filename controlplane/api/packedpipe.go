@@ -6,13 +6,13 @@ import (
 	"sync"
 )
 
-// sendPacked sends to w what produce writes, while it writes. produce never waits for w: the unsent text
-// stays in a [packedText].
+// sendPacked calls produce, and copies its output to w in the background. If w is slow, the unsent text
+// waits in a [packedText], so produce never blocks.
 func sendPacked(w io.Writer, produce func(io.Writer) error) (err error) {
 	pipe := &packedPipe{written: make(chan struct{}, 1)}
 	sent := make(chan error, 1)
 	go func() { sent <- pipe.sendTo(w) }()
-	// Deferred, so that w is no longer in use after a panic either.
+	// Wait for the sender even if produce panics, because the caller may then write to w.
 	defer func() {
 		pipe.close()
 		err = cmp.Or(err, <-sent)

@@ -20,7 +20,7 @@ const ReadAttempts = 5
 // SavedZones yields the saved zone whose name or ID is only. If only is empty, it yields every saved
 // zone. It stops after an error.
 func SavedZones(ctx context.Context, c *client.Client, only string) iter.Seq2[*gitops.Zone, error] {
-	// A whole page is converted first, so that its response is not kept while the caller works on a large zone.
+	// Convert the whole page before yielding a zone, so that the response's memory can be freed meanwhile.
 	return client.All(ctx, func(ctx context.Context, o client.PageOptions) (*client.Page[*gitops.Zone], error) {
 		contents, err := c.ZoneContents(ctx, only, o)
 		if err != nil {
