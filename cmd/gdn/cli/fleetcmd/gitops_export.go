@@ -60,7 +60,10 @@ On a server that is only a node, the command exports what that node serves, with
 
 func (a *Commands) exportZones(ctx context.Context, c *client.Client, zones []string, dir string, version uint64) error {
 	// Formatting allocates so fast that the heap overshoots its goal during each collection.
-	defer debug.SetGCPercent(debug.SetGCPercent(70))
+	// A user's own setting wins.
+	if os.Getenv("GOGC") == "" {
+		defer debug.SetGCPercent(debug.SetGCPercent(70))
+	}
 	out := &zoneExport{dir: dir, files: map[string][]byte{}}
 	add := func(z *gitops.Zone) error {
 		if err := markPausesOfSyncs(ctx, c, z); err != nil {
