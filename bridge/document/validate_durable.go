@@ -38,7 +38,22 @@ func sharedSourceAdvice(mode Mode) string {
 
 // FormerDigest returns the digest that the same text had up to release 0.9.0, when clean_start was true
 // by default. A cohort's store can still refer to the text by that digest.
-func (d *Document) FormerDigest() Digest {
+func (d *Document) FormerDigest() Digest { return d.former().Digest() }
+
+// Restored returns d as an undo must restore it, given the digest with which it ran. If that is its former
+// digest, its sessions stay clean, unless the running document has made one of them durable.
+func (d *Document) Restored(ranAs Digest, running *Document) *Document {
+	becameDurable := func(s Session) bool {
+		_, omitted := d.durableByDefault[s.ID]
+		return omitted && s.Durable()
+	}
+	if ranAs != d.FormerDigest() || slices.ContainsFunc(running.Sessions, becameDurable) {
+		return d
+	}
+	return d.former()
+}
+
+func (d *Document) former() *Document {
 	former := *d
 	former.Sessions = slices.Clone(d.Sessions)
 	for i := range former.Sessions {
@@ -48,5 +63,5 @@ func (d *Document) FormerDigest() Digest {
 			s.NoLocal = value(noLocal, s.defaultNoLocal())
 		}
 	}
-	return former.Digest()
+	return &former
 }

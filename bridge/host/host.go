@@ -365,7 +365,8 @@ func (h *Host) create(ctx context.Context) (reason string) {
 				"later deleted. %s", missing, h.cfg.Name, startAgain)
 		}
 	}
-	if _, err := document.Parse(h.cfg.Initial); err != nil {
+	// The file of a replaced member may omit what only a new document must state.
+	if _, err := document.Parse(h.cfg.Initial); err != nil && !h.joinsCohort(ctx) {
 		return fmt.Sprintf("%s, and the initial document was not created: %v", missing, err)
 	}
 	defer h.observer.Nudge()
@@ -373,6 +374,18 @@ func (h *Host) create(ctx context.Context) (reason string) {
 		return fmt.Sprintf("the initial document could not be created: %v", err)
 	}
 	return missing + "; creating the initial document"
+}
+
+// joinsCohort reports whether the rollout store is known to have a committed document.
+func (h *Host) joinsCohort(ctx context.Context) bool {
+	r := h.cfg.Rollouts
+	if r == nil {
+		return false
+	}
+	call, cancel := context.WithTimeout(ctx, r.callTimeout())
+	defer cancel()
+	row, err := r.Store.Current(call)
+	return err == nil && !row.Committed.IsZero()
 }
 
 // setVersion updates the version of running, if it is still the current document.

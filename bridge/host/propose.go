@@ -43,11 +43,14 @@ type considered struct {
 // consider decides whether to propose the source's document, and returns a human-readable reason.
 func consider(c considered) (judgement, string) {
 	want, ro, committed := c.want, c.head.Rollout, c.head.Committed
-	digest := barrier.Digest(want.Digest())
+	digest, former := barrier.Digest(want.Digest()), barrier.Digest(want.FormerDigest())
+	// An undo after an upgrade saves a text without clean_start, and proposes it with its former meaning.
+	keepsCleanSessions := ro != nil && ro.Version == want.Version && ro.Digest == former
+	isProposed := ro != nil && (ro.Digest == digest || keepsCleanSessions)
 	switch {
 	case c.running != nil && document.Same(c.running, want):
 		return inStep, ""
-	case ro != nil && ro.Open() && ro.Digest == digest:
+	case isProposed && ro.Open():
 		return underway, fmt.Sprintf("%v is %s", ro.Ref, ro.State)
 	case !c.shared && ro != nil && ro.Open() && want.Version < ro.Version:
 		return behind, fmt.Sprintf("the source has version %d, but the cohort is rolling out version %d", want.Version, ro.Version)
@@ -70,7 +73,7 @@ func consider(c considered) (judgement, string) {
 	case !c.shared && want.Version < used:
 		return behind, fmt.Sprintf("the source has version %d, but the cohort has since tried version %d: "+
 			"to propose the document, give it a version above %[2]d", want.Version, used)
-	case notSavedSince && barrier.Digest(want.FormerDigest()) == committed.Digest:
+	case notSavedSince && former == committed.Digest:
 		return rejected, "the document omits clean_start, which now makes sessions durable, but the cohort has committed " +
 			"clean ones: once all members are upgraded, save it again with gdn bridge put"
 	case !c.shared && want.Version == used && !c.retry:

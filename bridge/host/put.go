@@ -127,6 +127,10 @@ func (h *Host) outcomeOf(ctx context.Context, version uint64, d *document.Docume
 	h.observer.Nudge()
 	out := h.outcomes.of(ctx, version)
 	out.Digest, out.Change = d.Digest(), change
+	// An undo can commit clean sessions, and the member then refuses only the new default in its text.
+	if running := h.Running(); out.Refused() && running != nil && document.Same(running, d) {
+		out.Verb, out.Reason = string(inStep), ""
+	}
 	if c := h.checked.Load(); c != nil && c.digest == out.Digest && out.Verb == string(reload) {
 		out.Findings = &c.Findings
 	}

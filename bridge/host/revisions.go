@@ -90,7 +90,8 @@ func (h *Host) noteFinal(canonical []byte) {
 	h.mu.Lock()
 	seen := h.seen
 	h.mu.Unlock()
-	if seen.doc != nil && seen.doc.Digest() == final.Digest && utf8.Valid(seen.Stored.Body) {
+	isOfSource := seen.doc != nil && (seen.doc.Digest() == final.Digest || seen.doc.FormerDigest() == final.Digest)
+	if isOfSource && utf8.Valid(seen.Stored.Body) {
 		final.Text = string(seen.Stored.Body)
 	}
 	h.revisions.update(func(r *revisions) {

@@ -63,6 +63,8 @@ func (h *Host) rollOutUndo(ctx context.Context, s undoState, o UndoOptions) (Out
 	if err != nil {
 		return Outcome{}, err
 	}
+	// An undo must not also make sessions durable, which can turn a live change into a refused one.
+	d = d.Restored(s.last.Previous.Digest, s.running)
 	d.Version = s.nextVersion()
 	change := document.Compare(s.running, d)
 	if class := classify(s.running, d); class.Refused {

@@ -48,11 +48,13 @@ func (h *Host) readUndoState(ctx context.Context) (undoState, error) {
 	if s.row, err = h.watched.Current(call); err != nil {
 		return s, storeUnreadable(err)
 	}
-	if s.stored.Version == s.row.Committed.Version && former == s.final() {
-		s.saved = former // the source is unchanged, although an upgrade has changed its meaning
-	}
 	if s.row.Rollout != nil {
 		s.rollout = *s.row.Rollout
+	}
+	isCommitted := s.stored.Version == s.row.Committed.Version && former == s.final()
+	isProposed := s.stored.Version == s.rollout.Version && barrier.Digest(former) == s.rollout.Digest
+	if isCommitted || isProposed {
+		s.saved = former // the source is unchanged, although an upgrade has changed its meaning
 	}
 	if !h.cfg.Source.Shared() {
 		s.ownCopy, _ = h.cfg.Source.(source.Advancer)
