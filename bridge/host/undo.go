@@ -116,9 +116,15 @@ func (h *Host) saveAgain(ctx context.Context, s undoState, r revision) (Outcome,
 	if err != nil {
 		return Outcome{}, err
 	}
+	body := []byte(r.Text)
+	// After an upgrade, a cohort would take the text for a change to durable sessions. The normal form is none.
+	if s.inCohort() && r.Digest != d.Digest() {
+		d = d.Restored(r.Digest, s.running)
+		body = d.Canonical()
+	}
 	// This comes first, because the reload reads it. It has no effect until the source holds the document.
 	h.revisions.setUndone(undone{Digest: d.Digest(), At: s.now, Urgent: !s.pending() && s.urgent()})
-	return h.put(ctx, []byte(r.Text), d, PutOptions{IfVersion: &s.stored.Version}, true)
+	return h.put(ctx, body, d, PutOptions{IfVersion: &s.stored.Version}, true)
 }
 
 // resetCopy returns a member's own source to the committed document and version. With a higher

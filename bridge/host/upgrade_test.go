@@ -1,6 +1,7 @@
 package host_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -110,13 +111,42 @@ func TestUndoAfterAnUpgradeKeepsTheCleanSessions(t *testing.T) {
 			}
 			w.run(put.Version, time.Minute, w.members...)
 			w.rest(time.Minute)
-			_, _ = a.host.UndoWith(w.t.Context(), host.UndoOptions{})
+			_, err = a.host.UndoWith(w.t.Context(), host.UndoOptions{})
+			if _, isRefused := errors.AsType[*host.RefusedError](err); !isRefused {
+				w.t.Errorf("the undo of that put gives %v", err)
+			}
 			w.rest(time.Minute)
 			if s := a.host.Status(); s.Digest != put.Digest || string(s.Digest) == before {
 				w.t.Errorf("after the put and an undo, %s runs %s, want %s", a.id, s.Digest, put.Digest)
 			}
 		})
 	}
+}
+
+func TestDroppingAChangeAfterAnUpgradeStartsNoRollout(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		before := w.startUpgradedAfterAMove("right", "wrong")
+		a := w.members[0]
+		running := a.host.Status()
+		w.home.write("version: 3\nsessions: broken\n")
+		w.rest(time.Minute)
+
+		if out, err := a.host.UndoWith(w.t.Context(), host.UndoOptions{}); err != nil || !out.Dropped {
+			w.t.Fatalf("the undo gives %+v, %v", out, err)
+		}
+		w.rest(time.Minute)
+		if s := a.host.Status(); s.Digest != running.Digest || s.Rollout.Generation != running.Rollout.Generation {
+			w.t.Fatalf("%s runs %s after generation %d, want %s", a.id, s.Digest, s.Rollout.Generation, running.Digest)
+		}
+
+		if _, err := a.host.UndoWith(w.t.Context(), host.UndoOptions{Again: true}); err != nil {
+			w.t.Fatal(err)
+		}
+		w.rest(time.Minute)
+		if s := a.host.Status(); string(s.Digest) != before {
+			w.t.Errorf("after a further undo, %s runs %s, want %s", a.id, s.Digest, before)
+		}
+	})
 }
 
 // A shared source must state clean_start in a new document, but a replaced member starts no new one.
