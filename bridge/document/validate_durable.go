@@ -40,8 +40,9 @@ func sharedSourceAdvice(mode Mode) string {
 // by default. A cohort's store can still refer to the text by that digest.
 func (d *Document) FormerDigest() Digest { return d.former().Digest() }
 
-// Restored returns d as an undo must restore it, given the digest with which it ran. If that is its former
-// digest, its sessions stay clean, unless the running document has made one of them durable.
+// Restored returns the document that an undo to d must run. ranAs is the digest that d had when it
+// last ran. If that is FormerDigest, sessions that omit clean_start get the old default, true.
+// They keep the new default if one of them is already durable in the running document.
 func (d *Document) Restored(ranAs Digest, running *Document) *Document {
 	becameDurable := func(s Session) bool {
 		_, omitted := d.durableByDefault[s.ID]

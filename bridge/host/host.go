@@ -365,7 +365,8 @@ func (h *Host) create(ctx context.Context) (reason string) {
 				"later deleted. %s", missing, h.cfg.Name, startAgain)
 		}
 	}
-	// The file of a replaced member may omit what only a new document must state.
+	// A new document must set clean_start on a shared source. A member that joins an existing
+	// cohort runs the committed document, so its initial file may omit that field.
 	if _, err := document.Parse(h.cfg.Initial); err != nil && !h.joinsCohort(ctx) {
 		return fmt.Sprintf("%s, and the initial document was not created: %v", missing, err)
 	}

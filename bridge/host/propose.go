@@ -44,7 +44,8 @@ type considered struct {
 func consider(c considered) (judgement, string) {
 	want, ro, committed := c.want, c.head.Rollout, c.head.Committed
 	digest, former := barrier.Digest(want.Digest()), barrier.Digest(want.FormerDigest())
-	// An undo after an upgrade saves a text without clean_start, and proposes it with its former meaning.
+	// An undo can restore a document from release 0.9.0. If it omits clean_start, the undo proposes
+	// the clean sessions that it had then, so the rollout has the former digest.
 	keepsCleanSessions := ro != nil && ro.Version == want.Version && ro.Digest == former
 	isProposed := ro != nil && (ro.Digest == digest || keepsCleanSessions)
 	switch {

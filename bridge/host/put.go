@@ -127,7 +127,8 @@ func (h *Host) outcomeOf(ctx context.Context, version uint64, d *document.Docume
 	h.observer.Nudge()
 	out := h.outcomes.of(ctx, version)
 	out.Digest, out.Change = d.Digest(), change
-	// An undo can commit clean sessions, and the member then refuses only the new default in its text.
+	// An undo can commit clean sessions for a text that omits clean_start. The member then refuses
+	// to make them durable, but the undo has succeeded.
 	if running := h.Running(); out.Refused() && running != nil && document.Same(running, d) {
 		out.Verb, out.Reason = string(inStep), ""
 	}

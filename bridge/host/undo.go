@@ -117,7 +117,8 @@ func (h *Host) saveAgain(ctx context.Context, s undoState, r revision) (Outcome,
 		return Outcome{}, err
 	}
 	body := []byte(r.Text)
-	// After an upgrade, a cohort would take the text for a change to durable sessions. The normal form is none.
+	// A text from release 0.9.0 that omits clean_start now means durable sessions, so saving it
+	// would start a rollout. The normal form states the running value, and starts none.
 	if s.inCohort() && r.Digest != d.Digest() {
 		d = d.Restored(r.Digest, s.running)
 		body = d.Canonical()

@@ -63,7 +63,8 @@ func (h *Host) rollOutUndo(ctx context.Context, s undoState, o UndoOptions) (Out
 	if err != nil {
 		return Outcome{}, err
 	}
-	// An undo must not also make sessions durable, which can turn a live change into a refused one.
+	// An undo must not also make sessions durable: members of release 0.9.0 refuse that, and a
+	// durable source cannot change its address.
 	d = d.Restored(s.last.Previous.Digest, s.running)
 	d.Version = s.nextVersion()
 	change := document.Compare(s.running, d)

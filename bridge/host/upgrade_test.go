@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/host"
 )
 
-// cleanByDefault is what release 0.9.0 assumed for an MQTT session without the field.
+// cleanByDefault spells out the default of release 0.9.0, so that these tests can run as it did.
 const cleanByDefault = ", clean_start: true"
 
 // mqttText is a cohort's document as that release understood it. The source is shared or exclusive.
@@ -149,7 +149,8 @@ func TestDroppingAChangeAfterAnUpgradeStartsNoRollout(t *testing.T) {
 	})
 }
 
-// A shared source must state clean_start in a new document, but a replaced member starts no new one.
+// If an initial file has a shared source without clean_start, a new cohort refuses it. A member that
+// joins an existing cohort accepts it.
 func TestInitialWithASharedSourceOnlyJoinsACohort(t *testing.T) {
 	initial := []byte(strings.ReplaceAll(mqttText(1, "hub", true), cleanByDefault, ""))
 	inWorld(t, 3, func(w *world) {

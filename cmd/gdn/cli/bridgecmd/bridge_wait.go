@@ -231,7 +231,7 @@ func bridgeOutcome(s host.Status, saved *host.Outcome) (final bool, err error) {
 	case s.Source.Version == saved.Version && source.Verb == "behind": // a later rollout has overtaken it
 	case s.Source.Version < saved.Version || !source.Refused():
 		return false, nil
-	case s.Digest == saved.Digest: // the member runs it, and refuses only the new default in an undo's text
+	case s.Digest == saved.Digest: // an undo is applied; the member only refuses to make its sessions durable
 		return false, nil
 	}
 	saved.Verb, saved.Reason = source.Verb, source.Reason

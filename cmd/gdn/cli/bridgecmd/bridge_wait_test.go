@@ -6,7 +6,8 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/host"
 )
 
-// After an undo that keeps clean sessions, the member refuses the new default in the text that it runs.
+// After an undo that keeps clean sessions, the member refuses to make them durable. --wait must not
+// report that as a failure of the undo.
 func TestWaitOutlastsTheRefusalOfARunningDocument(t *testing.T) {
 	s := host.Status{Version: 3, Digest: "sha256:clean"}
 	s.Source.Version, s.Source.Verb = 3, "refused"
