@@ -40,6 +40,11 @@ func sharedSourceAdvice(mode Mode) string {
 // by default. A cohort's store can still refer to the text by that digest.
 func (d *Document) FormerDigest() Digest { return d.former().Digest() }
 
+// HasDigest reports whether digest is d's Digest or its FormerDigest.
+func (d *Document) HasDigest(digest Digest) bool {
+	return digest == d.Digest() || digest == d.FormerDigest()
+}
+
 // Restored returns the document that an undo to d must run. ranAs is the digest that d had when it
 // last ran. If that is FormerDigest, sessions that omit clean_start get the old default, true.
 // They keep the new default if one of them is already durable in the running document.

@@ -20,9 +20,9 @@ func splitProposer(proposer string) (member string, accepted impact.Set) {
 	return member, impact.Set(findings)
 }
 
-// rollOutAccepted saves body in place of version replaced, and sets the version of d, its parsed form. It
+// rollOut saves body in place of version replaced, and sets the version of d, its parsed form. It
 // proposes d first, because another member that found it in a shared source would do so without the consent.
-func (h *Host) rollOutAccepted(ctx context.Context, body []byte, d *document.Document, replaced uint64, accepted impact.Set) error {
+func (h *Host) rollOut(ctx context.Context, body []byte, d *document.Document, replaced uint64, accepted impact.Set) error {
 	s, err := h.readUndoState(ctx)
 	if err != nil {
 		return err
@@ -42,6 +42,8 @@ func (h *Host) rollOutAccepted(ctx context.Context, body []byte, d *document.Doc
 	}
 	d.Version = s.nextVersion()
 	p := h.proposalOf(s.running, d)
-	p.Proposer += acceptsMark + string(accepted)
+	if accepted != "" {
+		p.Proposer += acceptsMark + string(accepted)
+	}
 	return h.proposeAndSave(ctx, s, body, d, p)
 }

@@ -94,8 +94,7 @@ func TestNewDefaultStartsNoRollout(t *testing.T) {
 				if !strings.Contains(fmt.Sprint(s.Degraded), "save it again") {
 					t.Errorf("health lacks the step: %q", s.Degraded)
 				}
-				w.home.write(withMQTT(3, tt.fields))
-				w.run(3, time.Minute, w.members...)
+				w.run(w.putAgain(w.members[0]).Version, time.Minute, w.members...)
 			})
 		})
 	}

@@ -225,7 +225,7 @@ func (h *Host) observe(ctx context.Context, o source.Observation) error {
 		return err
 	}
 	if s.doc != nil {
-		h.noteDroppedElsewhere(s.doc.Digest(), s.doc.Version)
+		h.noteDroppedElsewhere(s.doc, s.doc.Version)
 	}
 	remembers := h.remembers(ctx)
 	h.mu.Lock()
@@ -350,12 +350,10 @@ func (h *Host) create(ctx context.Context) (reason string) {
 		}
 		had := !memory.Confirmed.IsZero()
 		if !had && h.cfg.Source.Shared() { // other members cannot have initialized an unshared source
-			row, err := r.Store.Current(call)
-			if err != nil {
+			if had, err = h.cohortHasCommitted(ctx); err != nil {
 				return fmt.Sprintf("%s, and the initial document was not created: cannot check the rollout store for "+
 					"an earlier document: %v", missing, err)
 			}
-			had = !row.Committed.IsZero()
 		}
 		if had {
 			h.mu.Lock()
@@ -365,10 +363,12 @@ func (h *Host) create(ctx context.Context) (reason string) {
 				"later deleted. %s", missing, h.cfg.Name, startAgain)
 		}
 	}
-	// A new document must set clean_start on a shared source. A member that joins an existing
-	// cohort runs the committed document, so its initial file may omit that field.
-	if _, err := document.Parse(h.cfg.Initial); err != nil && !h.joinsCohort(ctx) {
-		return fmt.Sprintf("%s, and the initial document was not created: %v", missing, err)
+	if _, invalid := document.Parse(h.cfg.Initial); invalid != nil {
+		// A new document must set clean_start on a shared source. A member that joins an existing cohort runs
+		// the committed document, so its initial file may omit that field. The next poll retries a failed read.
+		if joins, _ := h.cohortHasCommitted(ctx); !joins {
+			return fmt.Sprintf("%s, and the initial document was not created: %v", missing, invalid)
+		}
 	}
 	defer h.observer.Nudge()
 	if _, err := h.cfg.Source.CreateIfAbsent(ctx, h.cfg.Initial); err != nil && !errors.Is(err, source.ErrExists) {
@@ -377,16 +377,16 @@ func (h *Host) create(ctx context.Context) (reason string) {
 	return missing + "; creating the initial document"
 }
 
-// joinsCohort reports whether the rollout store is known to have a committed document.
-func (h *Host) joinsCohort(ctx context.Context) bool {
+// cohortHasCommitted reports whether there is a rollout store with a committed document.
+func (h *Host) cohortHasCommitted(ctx context.Context) (bool, error) {
 	r := h.cfg.Rollouts
 	if r == nil {
-		return false
+		return false, nil
 	}
 	call, cancel := context.WithTimeout(ctx, r.callTimeout())
 	defer cancel()
 	row, err := r.Store.Current(call)
-	return err == nil && !row.Committed.IsZero()
+	return !row.Committed.IsZero(), err
 }
 
 // setVersion updates the version of running, if it is still the current document.

@@ -43,15 +43,10 @@ type considered struct {
 // consider decides whether to propose the source's document, and returns a human-readable reason.
 func consider(c considered) (judgement, string) {
 	want, ro, committed := c.want, c.head.Rollout, c.head.Committed
-	digest, former := barrier.Digest(want.Digest()), barrier.Digest(want.FormerDigest())
-	// An undo can restore a document from release 0.9.0. If it omits clean_start, the undo proposes
-	// the clean sessions that it had then, so the rollout has the former digest.
-	keepsCleanSessions := ro != nil && ro.Version == want.Version && ro.Digest == former
-	isProposed := ro != nil && (ro.Digest == digest || keepsCleanSessions)
 	switch {
 	case c.running != nil && document.Same(c.running, want):
 		return inStep, ""
-	case isProposed && ro.Open():
+	case ro != nil && ro.Open() && proposes(ro, want):
 		return underway, fmt.Sprintf("%v is %s", ro.Ref, ro.State)
 	case !c.shared && ro != nil && ro.Open() && want.Version < ro.Version:
 		return behind, fmt.Sprintf("the source has version %d, but the cohort is rolling out version %d", want.Version, ro.Version)
@@ -67,14 +62,16 @@ func consider(c considered) (judgement, string) {
 	}
 	// The store remembers only two outcomes, so a member's own file must exceed every version that was tried.
 	used := usedVersion(c.head)
-	notSavedSince := c.atStart || want.Version == committed.Version
+	// If a text omits clean_start and its clean sessions are committed, only a new save makes them durable.
+	// In a shared source, that save could be an undo's, so Put proposes the change itself.
+	staysClean := c.shared || c.atStart || want.Version == committed.Version
 	switch {
 	case !c.shared && want.Version < used && used == committed.Version:
 		return behind, fmt.Sprintf("the source has version %d, but version %d is committed", want.Version, used)
 	case !c.shared && want.Version < used:
 		return behind, fmt.Sprintf("the source has version %d, but the cohort has since tried version %d: "+
 			"to propose the document, give it a version above %[2]d", want.Version, used)
-	case notSavedSince && former == committed.Digest:
+	case staysClean && want.FormerDigest() == document.Digest(committed.Digest):
 		return rejected, "the document omits clean_start, which now makes sessions durable, but the cohort has committed " +
 			"clean ones: once all members are upgraded, save it again with gdn bridge put"
 	case !c.shared && want.Version == used && !c.retry:
@@ -84,6 +81,13 @@ func consider(c considered) (judgement, string) {
 		return rejected, class.Name + ": " + class.Reason
 	}
 	return due, ""
+}
+
+// proposes reports whether ro is a rollout of d. An undo restores the clean sessions of a text that
+// omits clean_start, so its rollout has the former digest.
+func proposes(ro *barrier.Rollout, d *document.Document) bool {
+	digest := document.Digest(ro.Digest)
+	return digest == d.Digest() || (ro.Version == d.Version && digest == d.FormerDigest())
 }
 
 // explain returns why the rollout of the source's document has failed, and what to do.
@@ -116,10 +120,7 @@ func ending(h barrier.Head, d *document.Document) *barrier.Outcome {
 	}
 	for _, o := range known {
 		failed := o.State == barrier.Aborted || o.State == barrier.Reverted
-		if !failed || o.Version != d.Version {
-			continue
-		}
-		if digest := document.Digest(o.Digest); digest == d.Digest() || digest == d.FormerDigest() {
+		if failed && o.Version == d.Version && d.HasDigest(document.Digest(o.Digest)) {
 			return &o
 		}
 	}

@@ -108,8 +108,10 @@ func (h *Host) put(ctx context.Context, body []byte, d *document.Document, o Put
 		h.admitted.Store(admitted)
 	}
 	rollsOut := RungOf(running).cohort() && change.Class == document.LiveSafe && !o.Create
-	if rollsOut && accepted != "" {
-		if err := h.rollOutAccepted(ctx, body, d, *o.IfVersion, accepted); err != nil {
+	// No member proposes a text in a shared source if it would only make the running sessions durable.
+	onlyMakesDurable := rollsOut && h.cfg.Source.Shared() && d.FormerDigest() == running.Digest()
+	if onlyMakesDurable || (rollsOut && accepted != "") {
+		if err := h.rollOut(ctx, body, d, *o.IfVersion, accepted); err != nil {
 			return Outcome{}, err
 		}
 		return h.outcomeOf(ctx, d.Version, d, change), nil
@@ -127,8 +129,8 @@ func (h *Host) outcomeOf(ctx context.Context, version uint64, d *document.Docume
 	h.observer.Nudge()
 	out := h.outcomes.of(ctx, version)
 	out.Digest, out.Change = d.Digest(), change
-	// An undo can commit clean sessions for a text that omits clean_start. The member then refuses
-	// to make them durable, but the undo has succeeded.
+	// An undo can restore a text that omits clean_start, with its clean sessions. The member then
+	// refuses to make them durable, but the undo has succeeded.
 	if running := h.Running(); out.Refused() && running != nil && document.Same(running, d) {
 		out.Verb, out.Reason = string(inStep), ""
 	}

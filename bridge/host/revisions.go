@@ -90,7 +90,7 @@ func (h *Host) noteFinal(canonical []byte) {
 	h.mu.Lock()
 	seen := h.seen
 	h.mu.Unlock()
-	isOfSource := seen.doc != nil && (seen.doc.Digest() == final.Digest || seen.doc.FormerDigest() == final.Digest)
+	isOfSource := seen.doc != nil && seen.doc.HasDigest(final.Digest)
 	if isOfSource && utf8.Valid(seen.Stored.Body) {
 		final.Text = string(seen.Stored.Body)
 	}
@@ -98,8 +98,8 @@ func (h *Host) noteFinal(canonical []byte) {
 		if r.Current.Digest == final.Digest {
 			return
 		}
-		if r.Current.Text == final.Text { // an upgrade has changed a default, which no undo can reverse
-			r.Current.Digest = final.Digest
+		if isOfSource && h.saysTheSame(r.Current, seen.doc) { // an upgrade has changed a default, which no undo can reverse
+			r.Current.Digest, r.Current.Text = final.Digest, final.Text
 			return
 		}
 		r.Current, r.Previous = final, r.Current
@@ -109,18 +109,26 @@ func (h *Host) noteFinal(canonical []byte) {
 	})
 }
 
+// saysTheSame reports whether the text of r is equivalent to d, under both defaults of clean_start.
+func (h *Host) saysTheSame(r revision, d *document.Document) bool {
+	earlier, err := h.parseRevision(r)
+	return err == nil && document.Same(earlier, d) && earlier.FormerDigest() == d.FormerDigest()
+}
+
 // noteDroppedElsewhere records an undo through another member, if a shared source has returned from a
 // document that never became final to the committed one.
-func (h *Host) noteDroppedElsewhere(digest document.Digest, version uint64) {
+func (h *Host) noteDroppedElsewhere(d *document.Document, version uint64) {
 	h.mu.Lock()
 	seen, running := h.seen, h.running
 	h.mu.Unlock()
 	if !h.cfg.Source.Shared() || !RungOf(running).cohort() || seen.State != source.Present {
 		return
 	}
-	heldAnother := seen.doc == nil || seen.doc.Digest() != digest
-	if heldAnother && version > max(running.Version, seen.Stored.Version) && digest == h.revisions.get().Current.Digest {
-		h.revisions.setUndone(undone{Digest: digest, At: h.cfg.Now()})
+	// A failed attempt to make sessions durable has the same text as the committed document.
+	heldAnother := seen.doc == nil || !document.Same(seen.doc, d) || seen.failed != ""
+	committed := h.revisions.get().Current.Digest
+	if heldAnother && version > max(running.Version, seen.Stored.Version) && d.HasDigest(committed) {
+		h.revisions.setUndone(undone{Digest: committed, At: h.cfg.Now()})
 	}
 }
 

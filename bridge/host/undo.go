@@ -116,16 +116,12 @@ func (h *Host) saveAgain(ctx context.Context, s undoState, r revision) (Outcome,
 	if err != nil {
 		return Outcome{}, err
 	}
-	body := []byte(r.Text)
-	// A text from release 0.9.0 that omits clean_start now means durable sessions, so saving it
-	// would start a rollout. The normal form states the running value, and starts none.
-	if s.inCohort() && r.Digest != d.Digest() {
+	if s.inCohort() { // it keeps its clean sessions even if the text omits clean_start
 		d = d.Restored(r.Digest, s.running)
-		body = d.Canonical()
 	}
 	// This comes first, because the reload reads it. It has no effect until the source holds the document.
 	h.revisions.setUndone(undone{Digest: d.Digest(), At: s.now, Urgent: !s.pending() && s.urgent()})
-	return h.put(ctx, body, d, PutOptions{IfVersion: &s.stored.Version}, true)
+	return h.put(ctx, []byte(r.Text), d, PutOptions{IfVersion: &s.stored.Version}, true)
 }
 
 // resetCopy returns a member's own source to the committed document and version. With a higher

@@ -36,7 +36,7 @@ func (h *Host) readUndoState(ctx context.Context) (undoState, error) {
 	if d, _, invalid := document.ParseStored(s.stored.Body, h.cfg.Process); s.unreadable == nil && invalid == nil {
 		s.saved = d.Digest()
 		former = d.FormerDigest()
-		h.noteDroppedElsewhere(s.saved, s.stored.Version) // the observer may not have seen it yet
+		h.noteDroppedElsewhere(d, s.stored.Version) // the observer may not have seen it yet
 	}
 	s.last = h.revisions.get()
 	if !s.inCohort() {
@@ -51,10 +51,9 @@ func (h *Host) readUndoState(ctx context.Context) (undoState, error) {
 	if s.row.Rollout != nil {
 		s.rollout = *s.row.Rollout
 	}
-	isCommitted := s.stored.Version == s.row.Committed.Version && former == s.final()
-	isProposed := s.stored.Version == s.rollout.Version && barrier.Digest(former) == s.rollout.Digest
-	if isCommitted || isProposed {
-		s.saved = former // the source is unchanged, although an upgrade has changed its meaning
+	// A text that omits clean_start stands for the cohort's clean sessions, unless durable ones were proposed.
+	if s.proposedAs(former) || (former == s.final() && !s.proposedAs(s.saved)) {
+		s.saved = former
 	}
 	if !h.cfg.Source.Shared() {
 		s.ownCopy, _ = h.cfg.Source.(source.Advancer)
@@ -63,6 +62,11 @@ func (h *Host) readUndoState(ctx context.Context) (undoState, error) {
 }
 
 func (s undoState) inCohort() bool { return RungOf(s.running).cohort() }
+
+// proposedAs reports whether the latest rollout has proposed the source's version with this digest.
+func (s undoState) proposedAs(digest document.Digest) bool {
+	return s.stored.Version == s.rollout.Version && barrier.Digest(digest) == s.rollout.Digest
+}
 
 // nextVersion returns the version that the next save gets.
 func (s undoState) nextVersion() uint64 {

@@ -57,13 +57,19 @@ func (w *world) upgrade() {
 // returns the digest from before that change.
 func (w *world) startUpgradedAfterAMove(from, to string) string {
 	w.t.Helper()
-	w.home.write(mqttText(1, from, false))
+	return w.startUpgradedAfter(mqttText(1, from, false), mqttText(2, to, false))
+}
+
+// startUpgradedAfter commits versions 1 and 2, and upgrades the cohort. It returns the first digest.
+func (w *world) startUpgradedAfter(first, second string) string {
+	w.t.Helper()
+	w.home.write(first)
 	w.start()
 	w.run(1, time.Minute, w.members...)
 	w.rest(time.Minute)
 	before := w.members[0].host.Status().Digest
 
-	w.home.write(mqttText(2, to, false))
+	w.home.write(second)
 	w.run(2, time.Minute, w.members...)
 	w.rest(time.Minute)
 	w.upgrade()
@@ -104,11 +110,8 @@ func TestUndoAfterAnUpgradeKeepsTheCleanSessions(t *testing.T) {
 				w.t.Fatalf("the source holds %s, want %s", stored.Body, want)
 			}
 
-			// The upgrade step still makes the sessions durable, and no undo reverses that.
-			put, err := a.host.Put(w.t.Context(), stored.Body, host.PutOptions{IfVersion: &stored.Version})
-			if err != nil {
-				w.t.Fatal(err)
-			}
+			// The upgrade step still makes the sessions durable, after which no undo can move them.
+			put := w.putAgain(a)
 			w.run(put.Version, time.Minute, w.members...)
 			w.rest(time.Minute)
 			_, err = a.host.UndoWith(w.t.Context(), host.UndoOptions{})
@@ -123,29 +126,99 @@ func TestUndoAfterAnUpgradeKeepsTheCleanSessions(t *testing.T) {
 	}
 }
 
-func TestDroppingAChangeAfterAnUpgradeStartsNoRollout(t *testing.T) {
+// putAgain performs the upgrade step: it saves the source's text unchanged through m.
+func (w *world) putAgain(m *member) host.Outcome {
+	w.t.Helper()
+	stored, _ := m.home.Read(w.t.Context())
+	out, err := m.host.Put(w.t.Context(), stored.Body, host.PutOptions{IfVersion: &stored.Version})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return out
+}
+
+func TestDroppingAChangeAfterAnUpgradeRestoresTheText(t *testing.T) {
+	failures := map[string]func(*world){
+		"an invalid document": func(w *world) { w.home.write("version: 3\nsessions: broken\n") },
+		"an aborted upgrade step": func(w *world) {
+			_ = w.members[2].end()
+			w.putAgain(w.members[0])
+			w.rest(time.Minute)
+			w.members[2].start()
+		},
+	}
+	for name, fail := range failures {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 3, func(w *world) {
+				before := w.startUpgradedAfterAMove("right", "wrong")
+				a, b := w.members[0], w.members[1]
+				fail(w)
+				w.rest(time.Minute)
+				running := a.host.Status()
+
+				if out, err := a.host.UndoWith(w.t.Context(), host.UndoOptions{}); err != nil || !out.Dropped || out.Refused() {
+					w.t.Fatalf("the undo gives %+v, %v", out, err)
+				}
+				w.rest(time.Minute)
+				stored, _ := w.home.Read(w.t.Context())
+				if want := strings.ReplaceAll(mqttText(4, "wrong", false), cleanByDefault, ""); string(stored.Body) != want {
+					w.t.Fatalf("the source holds %s, want %s", stored.Body, want)
+				}
+				for _, m := range w.members {
+					s := m.host.Status()
+					if s.Digest != running.Digest || s.Rollout.Generation != running.Rollout.Generation {
+						w.t.Fatalf("%s runs %s after generation %d, want %s", m.id, s.Digest, s.Rollout.Generation, running.Digest)
+					}
+					if !strings.Contains(fmt.Sprint(s.Degraded), "omits clean_start") {
+						w.t.Errorf("%s does not ask for the upgrade step; its problems are %q", m.id, s.Degraded)
+					}
+				}
+
+				if out, err := b.host.UndoWith(w.t.Context(), host.UndoOptions{}); err != nil || !out.Repeated {
+					w.t.Fatalf("a second responder's undo gives %+v, %v", out, err)
+				}
+				if _, err := b.host.UndoWith(w.t.Context(), host.UndoOptions{Again: true}); err != nil {
+					w.t.Fatal(err)
+				}
+				w.rest(time.Minute)
+				if s := a.host.Status(); string(s.Digest) != before {
+					w.t.Errorf("after a further undo, %s runs %s, want %s", a.id, s.Digest, before)
+				}
+			})
+		})
+	}
+}
+
+// Saving the same text was no change in release 0.9.0, so it must not hide the change before it.
+func TestUndoPassesOverTheUpgradeStep(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
-		before := w.startUpgradedAfterAMove("right", "wrong")
-		a := w.members[0]
-		running := a.host.Status()
-		w.home.write("version: 3\nsessions: broken\n")
+		w.startUpgradedAfter(mqttText(1, "hub", false), strings.Replace(mqttText(2, "hub", false), "topic: t}}", "topic: wrong}}", 1))
+		w.run(w.putAgain(w.members[0]).Version, time.Minute, w.members...)
 		w.rest(time.Minute)
 
-		if out, err := a.host.UndoWith(w.t.Context(), host.UndoOptions{}); err != nil || !out.Dropped {
-			w.t.Fatalf("the undo gives %+v, %v", out, err)
-		}
-		w.rest(time.Minute)
-		if s := a.host.Status(); s.Digest != running.Digest || s.Rollout.Generation != running.Rollout.Generation {
-			w.t.Fatalf("%s runs %s after generation %d, want %s", a.id, s.Digest, s.Rollout.Generation, running.Digest)
-		}
+		w.undoes(w.members[1], strings.ReplaceAll(mqttText(4, "hub", false), cleanByDefault, ""), w.members...)
+	})
+}
 
-		if _, err := a.host.UndoWith(w.t.Context(), host.UndoOptions{Again: true}); err != nil {
+// An edit of clean_start is a change of its own, so an undo must not reverse the one before it.
+func TestUndoDoesNotPassOverAnEditOfCleanStart(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		w.home.write(mqttText(1, "first", false))
+		w.start()
+		w.run(1, time.Minute, w.members...)
+		w.rest(time.Minute)
+		w.home.write(mqttText(2, "hub", false))
+		w.run(2, time.Minute, w.members...)
+		w.rest(time.Minute)
+
+		edited := strings.ReplaceAll(mqttText(2, "hub", false), cleanByDefault, "")
+		if _, err := w.members[0].host.Put(w.t.Context(), []byte(edited), host.PutOptions{IfVersion: new(uint64(2))}); err != nil {
 			w.t.Fatal(err)
 		}
+		w.run(3, time.Minute, w.members...)
 		w.rest(time.Minute)
-		if s := a.host.Status(); string(s.Digest) != before {
-			w.t.Errorf("after a further undo, %s runs %s, want %s", a.id, s.Digest, before)
-		}
+
+		w.undoes(w.members[1], mqttText(4, "hub", false), w.members...)
 	})
 }
 
@@ -174,5 +247,36 @@ func TestInitialWithASharedSourceOnlyJoinsACohort(t *testing.T) {
 		}
 		w.start()
 		w.run(1, time.Minute, w.members...)
+	})
+}
+
+// Only a new document is refused for a durable shared source with an exclusive destination. A member
+// that joins with such an initial file must run the cohort's document instead.
+func TestInitialThatStrandsAShareIsNotRun(t *testing.T) {
+	stranding := strings.NewReplacer(cleanByDefault, ", clean_start: false", `url: "nats://out"`, `url: "nats://out", exclusive: true`)
+	inWorld(t, 3, func(w *world) {
+		for _, m := range w.members {
+			m.home, m.cfg.Initial = &home{}, []byte(stranding.Replace(mqttText(1, "hub", true)))
+		}
+		w.start()
+		w.rest(time.Minute)
+		for _, m := range w.members {
+			if s := m.host.Status(); s.Phase != host.Idle || !strings.Contains(fmt.Sprint(s.Degraded), "from.share") {
+				w.t.Errorf("in a new cohort, %s is %s; its problems are %q", m.id, s.Phase, s.Degraded)
+			}
+			m.home.write(mqttText(1, "hub", true))
+		}
+		w.run(1, time.Minute, w.members...)
+		w.rest(time.Minute)
+
+		c := w.members[2]
+		committed := c.host.Status().Digest
+		_ = c.end()
+		c.home, c.dir = &home{}, w.t.TempDir()
+		c.start()
+		w.rest(5 * time.Minute)
+		if s := c.host.Status(); !s.Ready || s.Digest != committed || s.Rollout.Generation != 0 {
+			w.t.Errorf("%s runs %s after generation %d, want %s; its problems are %q", c.id, s.Digest, s.Rollout.Generation, committed, s.Degraded)
+		}
 	})
 }
