@@ -45,18 +45,26 @@ func (d *Document) HasDigest(digest Digest) bool {
 	return digest == d.Digest() || digest == d.FormerDigest()
 }
 
-// Restored returns the document that an undo to d must run. ranAs is the digest that d had when it
-// last ran. If that is FormerDigest, sessions that omit clean_start get the old default, true.
-// They keep the new default if one of them is already durable in the running document.
+// RanAs returns d with the meaning that it had when it ran with the given digest. If that is
+// FormerDigest, sessions that omit clean_start get the old default, true.
+func (d *Document) RanAs(digest Digest) *Document {
+	if digest == d.FormerDigest() {
+		return d.former()
+	}
+	return d
+}
+
+// Restored returns the document that an undo to d must run. That is d.RanAs(ranAs), unless a session
+// that omits clean_start has since become durable in the running document.
 func (d *Document) Restored(ranAs Digest, running *Document) *Document {
 	becameDurable := func(s Session) bool {
 		_, omitted := d.durableByDefault[s.ID]
 		return omitted && s.Durable()
 	}
-	if ranAs != d.FormerDigest() || slices.ContainsFunc(running.Sessions, becameDurable) {
+	if slices.ContainsFunc(running.Sessions, becameDurable) {
 		return d
 	}
-	return d.former()
+	return d.RanAs(ranAs)
 }
 
 func (d *Document) former() *Document {

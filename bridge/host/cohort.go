@@ -16,8 +16,9 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
-// bootPrefix begins each boot ID. Members of 0.9.0 take one without it for a sign of an outdated member.
-const bootPrefix = "v2-"
+// bootPrefix begins each boot ID. Members of 0.9.0 use only "v2-", and take an ID without that for a
+// sign of an outdated member.
+const bootPrefix = "v2-d-"
 
 // cohort connects this member to the rollout barrier.
 type cohort struct {

@@ -3,6 +3,8 @@ package host
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -176,6 +178,33 @@ func (h *Host) admit(ctx context.Context, running, d *document.Document, c docum
 	}
 	if ro := view.Rollout; ro != nil && ro.Open() {
 		return &barrier.OpenError{Rollout: *ro}
+	}
+	if makesDurable(running, d) {
+		return h.requireUpgraded(call, running, c)
+	}
+	return nil
+}
+
+// makesDurable reports whether a clean session of running is durable in next.
+func makesDurable(running, next *document.Document) bool {
+	return slices.ContainsFunc(running.Sessions, func(s document.Session) bool {
+		then, _ := next.Session(s.ID)
+		return !s.Durable() && then.Durable()
+	})
+}
+
+// requireUpgraded refuses a change if a member runs release 0.9.0. That member would vote against durable
+// sessions. With a shared source, it would then roll out the failed text itself, with clean ones.
+func (h *Host) requireUpgraded(ctx context.Context, running *document.Document, c document.Change) error {
+	for _, member := range running.Bridge.Cluster.Members {
+		view, err := h.cfg.Rollouts.Store.Look(ctx, barrier.MemberID(member))
+		if err != nil {
+			return storeUnreadable(err)
+		}
+		if boot := string(view.Registration.Boot); boot != "" && !strings.HasPrefix(boot, bootPrefix) {
+			return &RefusedError{Change: c, Reason: fmt.Sprintf("member %s runs an earlier release, which cannot make a session durable: "+
+				"upgrade it first, or set clean_start: true on each MQTT session that omits it", member)}
+		}
 	}
 	return nil
 }

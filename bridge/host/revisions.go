@@ -38,6 +38,8 @@ type revision struct {
 	Digest document.Digest `json:"digest"`
 	Text   string          `json:"text"`
 	At     time.Time       `json:"at,omitzero"` // when it became final; earlier releases did not record that
+	// MadeDurable means that Text first ran with clean sessions, under the default of release 0.9.0.
+	MadeDurable bool `json:"made_durable,omitzero"`
 }
 
 // parseRevision parses a document that has run before. It may omit what only a new one must state.
@@ -86,7 +88,7 @@ func (h *Host) loadRevisions() {
 
 // noteFinal records a document, given in normal form, that no trial can revert any more.
 func (h *Host) noteFinal(canonical []byte) {
-	final := revision{document.DigestOf(canonical), string(canonical), h.cfg.Now()}
+	final := revision{Digest: document.DigestOf(canonical), Text: string(canonical), At: h.cfg.Now()}
 	h.mu.Lock()
 	seen := h.seen
 	h.mu.Unlock()
@@ -98,8 +100,9 @@ func (h *Host) noteFinal(canonical []byte) {
 		if r.Current.Digest == final.Digest {
 			return
 		}
-		if isOfSource && h.saysTheSame(r.Current, seen.doc) { // an upgrade has changed a default, which no undo can reverse
-			r.Current.Digest, r.Current.Text = final.Digest, final.Text
+		// If the last text now has the new digest, an upgrade has changed a default, which no undo can reverse.
+		if last, err := h.parseRevision(r.Current); err == nil && last.Digest() == final.Digest {
+			r.Current.Digest, r.Current.MadeDurable = final.Digest, true
 			return
 		}
 		r.Current, r.Previous = final, r.Current
@@ -107,12 +110,6 @@ func (h *Host) noteFinal(canonical []byte) {
 			r.Undone = undone{}
 		}
 	})
-}
-
-// saysTheSame reports whether the text of r is equivalent to d, under both defaults of clean_start.
-func (h *Host) saysTheSame(r revision, d *document.Document) bool {
-	earlier, err := h.parseRevision(r)
-	return err == nil && document.Same(earlier, d) && earlier.FormerDigest() == d.FormerDigest()
 }
 
 // noteDroppedElsewhere records an undo through another member, if a shared source has returned from a

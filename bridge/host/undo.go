@@ -27,7 +27,7 @@ const notCommittedYet = "this member is not running the committed document yet: 
 // UndoOptions holds an operator's choices for UndoWith.
 type UndoOptions struct {
 	AcceptDisruption bool // restore addresses and credentials even if they fail
-	Again            bool // act even within two minutes of another undo
+	Again            bool // act even within two minutes of another undo, or after an upgrade's put
 }
 
 // UndoWith reverses the last change, and waits for the outcome as Put does.
@@ -90,6 +90,9 @@ func (h *Host) tryUndo(ctx context.Context, o UndoOptions) (Outcome, error) {
 	case savedElsewhere && s.failed() && !s.isUndo():
 		return Outcome{}, &RefusedError{Reason: fmt.Sprintf("the last change, version %d, was already %s; run gdn bridge undo "+
 			"on member %s, through which it was saved", ro.Version, ro.State, proposer)}
+	case s.inCohort() && s.last.Current.MadeDurable && !o.Again: // the operator may not mean the change before it
+		return Outcome{}, &RefusedError{Reason: "the last change only made the sessions durable, which an undo does not reverse: " +
+			"set clean_start: true for that; to undo the change before it, run gdn bridge undo --again"}
 	case s.inCohort() && s.last.Previous.Text != "":
 		return h.rollOutUndo(ctx, s, o)
 	}
@@ -117,7 +120,7 @@ func (h *Host) saveAgain(ctx context.Context, s undoState, r revision) (Outcome,
 		return Outcome{}, err
 	}
 	if s.inCohort() { // it keeps its clean sessions even if the text omits clean_start
-		d = d.Restored(r.Digest, s.running)
+		d = d.RanAs(r.Digest)
 	}
 	// This comes first, because the reload reads it. It has no effect until the source holds the document.
 	h.revisions.setUndone(undone{Digest: d.Digest(), At: s.now, Urgent: !s.pending() && s.urgent()})

@@ -68,10 +68,6 @@ func (h *Host) rollOutUndo(ctx context.Context, s undoState, o UndoOptions) (Out
 	d = d.Restored(s.last.Previous.Digest, s.running)
 	d.Version = s.nextVersion()
 	change := document.Compare(s.running, d)
-	if change.Class == document.NoChange {
-		return Outcome{}, &RefusedError{Reason: "the last change only made the sessions durable, which an undo does not reverse: " +
-			"set clean_start: true for that, or save an earlier document with gdn bridge put"}
-	}
 	if class := classify(s.running, d); class.Refused {
 		return Outcome{}, &RefusedError{Reason: class.Name + ": " + class.Reason, Change: change}
 	}

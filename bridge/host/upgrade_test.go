@@ -189,14 +189,77 @@ func TestDroppingAChangeAfterAnUpgradeRestoresTheText(t *testing.T) {
 	}
 }
 
-// Saving the same text was no change in release 0.9.0, so it must not hide the change before it.
-func TestUndoPassesOverTheUpgradeStep(t *testing.T) {
+// Saving the same text was no change in release 0.9.0, so it must not hide the change before it. But
+// someone who means to undo that put must not get an older document instead.
+func TestOnlyAFurtherUndoPassesOverTheUpgradeStep(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		w.startUpgradedAfter(mqttText(1, "hub", false), strings.Replace(mqttText(2, "hub", false), "topic: t}}", "topic: wrong}}", 1))
 		w.run(w.putAgain(w.members[0]).Version, time.Minute, w.members...)
 		w.rest(time.Minute)
 
-		w.undoes(w.members[1], strings.ReplaceAll(mqttText(4, "hub", false), cleanByDefault, ""), w.members...)
+		b := w.members[1]
+		_ = b.end()
+		b.start()
+		w.run(3, time.Minute, b)
+		_, err := b.host.UndoWith(w.t.Context(), host.UndoOptions{})
+		if refused, ok := errors.AsType[*host.RefusedError](err); !ok || !strings.Contains(refused.Reason, "--again") {
+			w.t.Fatalf("the undo gives %v", err)
+		}
+
+		if _, err := b.host.UndoWith(w.t.Context(), host.UndoOptions{Again: true}); err != nil {
+			w.t.Fatal(err)
+		}
+		w.run(4, time.Minute, w.members...)
+		stored, _ := w.home.Read(w.t.Context())
+		if want := strings.ReplaceAll(mqttText(4, "hub", false), cleanByDefault, ""); string(stored.Body) != want {
+			w.t.Errorf("the source holds %s, want %s", stored.Body, want)
+		}
+		if s := b.host.Status(); len(s.Degraded) > 0 {
+			w.t.Errorf("the sessions are clean again: %q", s.Degraded)
+		}
+	})
+}
+
+func TestUndoOfATrialAfterAnUpgradeReportsSuccess(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		onTrial := strings.NewReplacer(coordinated, coordinated+", confirm_window: 40s, soak: 20s")
+		w.startUpgradedAfter(onTrial.Replace(mqttText(1, "first", false)), onTrial.Replace(mqttText(2, "hub", false)))
+		a := w.members[0]
+		committed := a.host.Status().Digest
+		w.run(w.putAgain(a).Version, time.Minute, w.members...)
+
+		out, err := a.host.UndoWith(w.t.Context(), host.UndoOptions{})
+		if err != nil || out.Refused() || out.Digest != committed {
+			w.t.Errorf("the undo gives %+v, %v; want digest %s", out, err, committed)
+		}
+		w.rest(5 * time.Minute)
+		if s := a.host.Status(); s.Digest != committed {
+			w.t.Errorf("%s runs %s, want %s", a.id, s.Digest, committed)
+		}
+	})
+}
+
+// A member of release 0.9.0 would vote against durable sessions, and then roll out the same text with
+// clean ones, after the put had reported a failure.
+func TestPutMakesNoSessionDurableBesideAnOlderMember(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		w.startUpgradedAfterAMove("first", "hub")
+		a, c := w.members[0], w.members[2]
+		_ = c.end()
+		view, _ := w.store.Look(w.t.Context(), "node-c")
+		if _, err := w.store.Join(w.t.Context(), "node-c", "v2-RELEASED", view.Registration.Incarnation); err != nil {
+			w.t.Fatal(err)
+		}
+
+		changed := strings.Replace(mqttText(2, "hub", false), "topic: t}}", "topic: other}}", 1)
+		options := host.PutOptions{IfVersion: new(uint64(2))}
+		_, err := a.host.Put(w.t.Context(), []byte(strings.ReplaceAll(changed, cleanByDefault, "")), options)
+		if refused, ok := errors.AsType[*host.RefusedError](err); !ok || !strings.Contains(refused.Reason, "node-c") {
+			w.t.Fatalf("the put gives %v", err)
+		}
+		if _, err := a.host.Put(w.t.Context(), []byte(changed), options); err != nil {
+			w.t.Errorf("with clean sessions, the put gives %v", err)
+		}
 	})
 }
 
