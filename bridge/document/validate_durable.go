@@ -67,6 +67,22 @@ func (d *Document) Restored(ranAs Digest, running *Document) *Document {
 	return d.RanAs(ranAs)
 }
 
+// MakesDurable reports whether a clean session of from is durable in to, and whether that is the only change.
+func MakesDurable(from, to *Document) (makes, only bool) {
+	without := *to
+	without.Sessions = slices.Clone(to.Sessions)
+	for i := range without.Sessions {
+		s := &without.Sessions[i]
+		if before, exists := from.Session(s.ID); exists && !before.Durable() && s.Durable() {
+			s.CleanStart = before.CleanStart
+			s.SessionExpiry = before.SessionExpiry
+			s.NoLocal = before.NoLocal
+			makes = true
+		}
+	}
+	return makes, makes && Same(from, &without)
+}
+
 func (d *Document) former() *Document {
 	former := *d
 	former.Sessions = slices.Clone(d.Sessions)

@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 
@@ -179,18 +178,10 @@ func (h *Host) admit(ctx context.Context, running, d *document.Document, c docum
 	if ro := view.Rollout; ro != nil && ro.Open() {
 		return &barrier.OpenError{Rollout: *ro}
 	}
-	if makesDurable(running, d) {
+	if makes, _ := document.MakesDurable(running, d); makes {
 		return h.requireUpgraded(call, running, c)
 	}
 	return nil
-}
-
-// makesDurable reports whether a clean session of running is durable in next.
-func makesDurable(running, next *document.Document) bool {
-	return slices.ContainsFunc(running.Sessions, func(s document.Session) bool {
-		then, _ := next.Session(s.ID)
-		return !s.Durable() && then.Durable()
-	})
 }
 
 // requireUpgraded refuses a change if a member runs release 0.9.0. That member would vote against durable

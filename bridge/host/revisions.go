@@ -38,7 +38,7 @@ type revision struct {
 	Digest document.Digest `json:"digest"`
 	Text   string          `json:"text"`
 	At     time.Time       `json:"at,omitzero"` // when it became final; earlier releases did not record that
-	// MadeDurable means that Text first ran with clean sessions, under the default of release 0.9.0.
+	// MadeDurable means that the document first ran with clean sessions. See adoptsDefault.
 	MadeDurable bool `json:"made_durable,omitzero"`
 }
 
@@ -100,9 +100,8 @@ func (h *Host) noteFinal(canonical []byte) {
 		if r.Current.Digest == final.Digest {
 			return
 		}
-		// If the last text now has the new digest, an upgrade has changed a default, which no undo can reverse.
-		if last, err := h.parseRevision(r.Current); err == nil && last.Digest() == final.Digest {
-			r.Current.Digest, r.Current.MadeDurable = final.Digest, true
+		if h.adoptsDefault(r.Current, canonical) { // no undo can reverse that, so keep the document before it
+			r.Current = revision{Digest: final.Digest, Text: final.Text, At: r.Current.At, MadeDurable: true}
 			return
 		}
 		r.Current, r.Previous = final, r.Current
@@ -110,6 +109,25 @@ func (h *Host) noteFinal(canonical []byte) {
 			r.Undone = undone{}
 		}
 	})
+}
+
+// adoptsDefault reports whether next, a normal form, only makes sessions durable for which last does not
+// ask for clean ones. That is what an upgrade from release 0.9.0 does to a text that omits clean_start.
+func (h *Host) adoptsDefault(last revision, next []byte) bool {
+	from, err := h.parseRevision(last)
+	if err != nil { // there is none yet
+		return false
+	}
+	if authored := last.Digest != document.DigestOf([]byte(last.Text)); authored {
+		return from.Digest() == document.DigestOf(next)
+	}
+	// The normal form does not show whether the author stated clean_start.
+	to, _, err := document.ParseStored(next, h.cfg.Process)
+	if err != nil {
+		return false
+	}
+	_, only := document.MakesDurable(from, to)
+	return only
 }
 
 // noteDroppedElsewhere records an undo through another member, if a shared source has returned from a

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/host"
 )
 
@@ -192,32 +193,46 @@ func TestDroppingAChangeAfterAnUpgradeRestoresTheText(t *testing.T) {
 // Saving the same text was no change in release 0.9.0, so it must not hide the change before it. But
 // someone who means to undo that put must not get an older document instead.
 func TestOnlyAFurtherUndoPassesOverTheUpgradeStep(t *testing.T) {
-	inWorld(t, 3, func(w *world) {
-		w.startUpgradedAfter(mqttText(1, "hub", false), strings.Replace(mqttText(2, "hub", false), "topic: t}}", "topic: wrong}}", 1))
-		w.run(w.putAgain(w.members[0]).Version, time.Minute, w.members...)
-		w.rest(time.Minute)
+	for name, shared := range map[string]bool{"a shared source": true, "a file for each member": false} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 3, func(w *world) {
+				first := mqttText(1, "hub", false)
+				a, b := w.members[0], w.members[1]
+				if !shared { // only a's file gets the mistake
+					w.home.shared, w.home.advances = false, true
+					for _, m := range w.members[1:] {
+						m.home = &home{advances: true}
+						m.home.write(first)
+					}
+				}
+				w.startUpgradedAfter(first, strings.Replace(mqttText(2, "hub", false), "topic: t}}", "topic: wrong}}", 1))
+				w.run(w.putAgain(a).Version, time.Minute, w.members...)
+				w.rest(time.Minute)
 
-		b := w.members[1]
-		_ = b.end()
-		b.start()
-		w.run(3, time.Minute, b)
-		_, err := b.host.UndoWith(w.t.Context(), host.UndoOptions{})
-		if refused, ok := errors.AsType[*host.RefusedError](err); !ok || !strings.Contains(refused.Reason, "--again") {
-			w.t.Fatalf("the undo gives %v", err)
-		}
+				_ = b.end()
+				b.start()
+				w.run(3, time.Minute, b)
+				for _, m := range w.members {
+					_, err := m.host.UndoWith(w.t.Context(), host.UndoOptions{})
+					if refused, ok := errors.AsType[*host.RefusedError](err); !ok || !strings.Contains(refused.Reason, "--again") {
+						w.t.Fatalf("the undo through %s gives %v", m.id, err)
+					}
+				}
 
-		if _, err := b.host.UndoWith(w.t.Context(), host.UndoOptions{Again: true}); err != nil {
-			w.t.Fatal(err)
-		}
-		w.run(4, time.Minute, w.members...)
-		stored, _ := w.home.Read(w.t.Context())
-		if want := strings.ReplaceAll(mqttText(4, "hub", false), cleanByDefault, ""); string(stored.Body) != want {
-			w.t.Errorf("the source holds %s, want %s", stored.Body, want)
-		}
-		if s := b.host.Status(); len(s.Degraded) > 0 {
-			w.t.Errorf("the sessions are clean again: %q", s.Degraded)
-		}
-	})
+				if _, err := b.host.UndoWith(w.t.Context(), host.UndoOptions{Again: true}); err != nil {
+					w.t.Fatal(err)
+				}
+				w.rest(time.Minute)
+				want, err := document.Parse([]byte(strings.ReplaceAll(first, cleanByDefault, "")))
+				if err != nil {
+					w.t.Fatal(err)
+				}
+				if s := a.host.Status(); s.Digest != want.Digest() {
+					w.t.Errorf("%s runs %s, want the first document with durable sessions, %s", a.id, s.Digest, want.Digest())
+				}
+			})
+		})
+	}
 }
 
 func TestUndoOfATrialAfterAnUpgradeReportsSuccess(t *testing.T) {

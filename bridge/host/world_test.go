@@ -23,7 +23,8 @@ import (
 
 // home is a document's home in memory. Every handle is a source of it.
 type home struct {
-	shared bool
+	shared   bool
+	advances bool // its source is a source.Advancer, as a file is
 
 	mu      sync.Mutex
 	stored  *source.Stored
@@ -60,6 +61,21 @@ func (h *home) SaveIfVersion(_ context.Context, version uint64, body []byte) (so
 	}
 	h.stored = &source.Stored{Body: body, Version: version + 1, Lineage: h.stored.Lineage}
 	return *h.stored, nil
+}
+
+// advancing adds SaveAs to a home.
+type advancing struct{ *home }
+
+func (a advancing) SaveAs(ctx context.Context, version, next uint64, body []byte) (source.Stored, error) {
+	if _, err := a.SaveIfVersion(ctx, version, body); err != nil {
+		return source.Stored{}, err
+	}
+	body, err := document.WithVersion(body, next)
+	if err != nil {
+		return source.Stored{}, err
+	}
+	a.write(string(body))
+	return a.Read(ctx)
 }
 
 func (h *home) CreateIfAbsent(_ context.Context, body []byte) (source.Stored, error) {
@@ -252,6 +268,9 @@ func (m *member) start(with ...func(*recorder)) {
 	}
 	cfg := m.cfg
 	cfg.Source, cfg.Runner, cfg.StateDir = m.home, m.rec, m.dir
+	if m.home.advances {
+		cfg.Source = advancing{m.home}
+	}
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	if cfg.Rollouts != nil {
 		r := *cfg.Rollouts
