@@ -13,7 +13,7 @@ const (
 	gatherTime = 2 * time.Second
 	// removalTime replaces quietTime while the batch removes a name that none of its calls claims.
 	removalTime = time.Second
-	// partnerTime is how long a postponed call waits while nothing else happens in its zone.
+	// partnerTime is how long a call waits for a handover or a protection, while nothing else happens in its zone.
 	partnerTime = 10 * time.Second
 	// parallelism is Terraform's default. It starts no further call while that many are waiting.
 	parallelism = 10
@@ -107,6 +107,8 @@ type batcher struct {
 	upstream *batcher
 	// shifts, if set, reports whether edits may be part of a shifting list; see shift.go.
 	shifts func(context.Context, []Edit) bool
+	// protections, if set, knows the protecting edits that are about to come here. A batch that may need one waits.
+	protections *protections
 	// limit is Terraform's parallelism, unless it turns out to run more calls.
 	limit int
 	// atLimit is that of the current batch's attempts. Only run uses it.
@@ -195,7 +197,8 @@ func (b *batcher) gather() {
 	for len(b.waiting) > 0 {
 		// A removal has no time limit, because slow previews may hold the call that claims its name.
 		mayLackPartner := b.upstream != nil && b.waiting.abandonsName()
-		if time.Since(start) >= gatherTime && !mayLackPartner {
+		mayLackProtection := b.protections != nil && b.protections.awaited(b.waiting.edits())
+		if time.Since(start) >= gatherTime && !mayLackPartner && !mayLackProtection {
 			return
 		}
 		approaching := b.upstream != nil && b.upstream.busy()
@@ -206,7 +209,13 @@ func (b *batcher) gather() {
 		if !b.saturated() && b.waiting.abandonsName() {
 			quiet = removalTime
 		}
+		if mayLackProtection && b.waiting[0].ctx.Err() == nil {
+			quiet = partnerTime
+		}
 		if time.Since(lastActivity) >= quiet {
+			if mayLackProtection {
+				b.protections.stopAwaiting()
+			}
 			return
 		}
 		b.pause()

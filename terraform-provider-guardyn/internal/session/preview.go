@@ -17,6 +17,7 @@ import (
 // Preview replays recent traffic against an edit, and describes the impact. A preview that fails is a
 // warning too, because the apply may still succeed. The error means that a protection will be refused.
 func (z *Zone) Preview(ctx context.Context, e Edit) ([]Warning, error) {
+	z.protections.notePreview(e)
 	// An apply plans each creation again. Without the removal that it has started, that would mislead.
 	if z.replacesRemoval(e) {
 		return nil, nil

@@ -24,12 +24,42 @@ type protections struct {
 	mu      sync.Mutex
 	missing []string
 	signIn  string // that of a site whose new sign-in has failed
+	// coming holds those that have had a preview, but no outcome. An apply publishes each edit right
+	// after its preview, but on a busy machine another edit can overtake it.
+	coming []string
+}
+
+func (p *protections) notePreview(e Edit) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if mayProtect(e) {
+		p.coming = append(p.coming, e.Title)
+	}
+}
+
+// awaited reports whether one of the edits may need a protection that is coming, and is not among them.
+func (p *protections) awaited(edits []Edit) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	mayNeed := slices.ContainsFunc(edits, func(e Edit) bool { return e.Exposes || e.Lifts })
+	isAbsent := func(title string) bool {
+		return !slices.ContainsFunc(edits, func(e Edit) bool { return e.Title == title })
+	}
+	return mayNeed && slices.ContainsFunc(p.coming, isAbsent)
+}
+
+// stopAwaiting forgets the protections that were coming, so that one that never comes costs one wait.
+func (p *protections) stopAwaiting() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.coming = nil
 }
 
 func (p *protections) noteMissing(edits ...Edit) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, e := range edits {
+		p.coming = without(p.coming, e.Title)
 		if e.Protects && !slices.Contains(p.missing, e.Title) {
 			p.missing = append(p.missing, e.Title)
 		}
@@ -53,8 +83,13 @@ func (p *protections) noteLive(edits []Edit) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, e := range edits {
-		p.missing = slices.DeleteFunc(p.missing, func(title string) bool { return title == e.Title })
+		p.coming = without(p.coming, e.Title)
+		p.missing = without(p.missing, e.Title)
 	}
+}
+
+func without(titles []string, title string) []string {
+	return slices.DeleteFunc(titles, func(t string) bool { return t == title })
 }
 
 // checkExposure returns an error if one of the edits may need a protection that is missing.

@@ -2,6 +2,7 @@ package session
 
 import (
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,6 +38,45 @@ func TestBackendsAreNotPublishedWithoutAProtection(t *testing.T) {
 				n := &names{values: map[string]string{"taken": "old"}}
 				if failed := n.apply(t, c.starts...); !slices.Equal(failed, c.failed) {
 					t.Errorf("%q failed, want %q", failed, c.failed)
+				}
+			})
+		})
+	}
+}
+
+// On a busy machine, Terraform can be slow to apply the rules that it has just planned again.
+func TestSiteWaitsForRulesThatTerraformHasStarted(t *testing.T) {
+	for name, c := range map[string]struct {
+		rules     string // empty if Terraform never applies them
+		published bool
+	}{
+		"they are refused":   {invalid, false},
+		"they are published": {"v", true},
+		"they never come":    {"", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := &names{values: map[string]string{}}
+				z := controlPlane(n.respond).zone(t)
+				site, rules := creation("site", "v"), creation("rules", c.rules)
+				site.Exposes, rules.Protects = true, true
+				if _, err := z.Preview(t.Context(), rules); err != nil {
+					t.Fatal(err)
+				}
+
+				var late sync.WaitGroup
+				defer late.Wait()
+				if c.rules != "" {
+					late.Go(func() {
+						time.Sleep(3 * time.Second)
+						_, _ = z.Publish(t.Context(), rules)
+					})
+				}
+				if _, err := z.Publish(t.Context(), site); (err == nil) != c.published {
+					t.Errorf("the site gives %v", err)
+				}
+				if c.rules == "v" && n.values["rules"] != "v" {
+					t.Error("the site was published before its rules")
 				}
 			})
 		})

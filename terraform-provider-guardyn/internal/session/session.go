@@ -87,6 +87,7 @@ func (s *Session) Zone(name zone.Name) *Zone {
 		z.publishes.send, z.previews.send = z.publish, z.preview
 		z.publishes.limit = cmp.Or(s.Parallelism, parallelism)
 		z.publishes.shifts = z.mayShift
+		z.publishes.protections = &z.protections
 		z.publishes.upstream = &z.previews // an apply plans each resource again just before it changes it
 		s.zones[name] = z
 	}
