@@ -19,6 +19,7 @@ type undoState struct {
 	stored     source.Stored
 	unreadable error           // why stored is missing
 	saved      document.Digest // of stored; empty if that is invalid
+	former     document.Digest // the FormerDigest of stored, likewise
 	ownCopy    source.Advancer // the source, if it can fall behind the cohort
 
 	row     barrier.Row     // zero outside a cohort
@@ -32,10 +33,9 @@ func (h *Host) readUndoState(ctx context.Context) (undoState, error) {
 	reading, stop := context.WithTimeout(ctx, adviceTimeout) // an undo can end a rollout without the source
 	defer stop()
 	s.stored, s.unreadable = h.cfg.Source.Read(reading)
-	var former document.Digest
 	if d, _, invalid := document.ParseStored(s.stored.Body, h.cfg.Process); s.unreadable == nil && invalid == nil {
 		s.saved = d.Digest()
-		former = d.FormerDigest()
+		s.former = d.FormerDigest()
 		h.noteDroppedElsewhere(d, s.stored.Version) // the observer may not have seen it yet
 	}
 	s.last = h.revisions.get()
@@ -52,8 +52,8 @@ func (h *Host) readUndoState(ctx context.Context) (undoState, error) {
 		s.rollout = *s.row.Rollout
 	}
 	// A text that omits clean_start stands for the cohort's clean sessions, unless durable ones were proposed.
-	if s.proposedAs(former) || (former == s.final() && !s.proposedAs(s.saved)) {
-		s.saved = former
+	if s.proposedAs(s.former) || (s.former == s.final() && !s.proposedAs(s.saved)) {
+		s.saved = s.former
 	}
 	if !h.cfg.Source.Shared() {
 		s.ownCopy, _ = h.cfg.Source.(source.Advancer)
@@ -101,7 +101,9 @@ func (s undoState) pending() bool {
 // undoFailed reports whether the source holds the document of an undo whose rollout has failed. To drop
 // that document would keep the mistake.
 func (s undoState) undoFailed() bool {
-	return s.isUndo() && s.failed() && s.saved != "" && s.saved == s.last.Previous.Digest
+	previous := s.last.Previous.Digest
+	holdsPrevious := previous != "" && (s.saved == previous || s.former == previous)
+	return s.isUndo() && s.failed() && holdsPrevious
 }
 
 // recentUndo returns the outcome of an undo within repeatWindow, unless a change has followed it.

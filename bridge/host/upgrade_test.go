@@ -235,6 +235,27 @@ func TestOnlyAFurtherUndoPassesOverTheUpgradeStep(t *testing.T) {
 	}
 }
 
+func TestFailedUndoOfTheFirstDurableDocumentIsRepeated(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		w.startUpgradedAfterAMove("first", "hub")
+		a, c := w.members[0], w.members[2]
+		right := strings.ReplaceAll(mqttText(2, "hub", false), cleanByDefault, "")
+		w.home.write(strings.NewReplacer("version: 2", "version: 3", "topic: t}}", "topic: wrong}}").Replace(right))
+		w.run(3, time.Minute, w.members...)
+		w.rest(time.Minute)
+
+		_ = c.end() // an undo needs every vote
+		if _, err := a.host.UndoWith(w.t.Context(), host.UndoOptions{}); err != nil {
+			w.t.Fatal(err)
+		}
+		w.rest(time.Minute)
+		c.start()
+		w.rest(time.Minute)
+
+		w.undoes(a, strings.Replace(right, "version: 2", "version: 5", 1), w.members...)
+	})
+}
+
 func TestUndoOfATrialAfterAnUpgradeReportsSuccess(t *testing.T) {
 	inWorld(t, 3, func(w *world) {
 		onTrial := strings.NewReplacer(coordinated, coordinated+", confirm_window: 40s, soak: 20s")
