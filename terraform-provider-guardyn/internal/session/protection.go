@@ -43,7 +43,7 @@ func (p *protections) awaited(edits []Edit) bool {
 	defer p.mu.Unlock()
 	mayNeed := slices.ContainsFunc(edits, func(e Edit) bool { return e.Exposes || e.Lifts })
 	isAbsent := func(title string) bool {
-		return !slices.ContainsFunc(edits, func(e Edit) bool { return e.Title == title })
+		return !slices.ContainsFunc(edits, func(e Edit) bool { return e.Title == title && mayProtect(e) })
 	}
 	return mayNeed && slices.ContainsFunc(p.coming, isAbsent)
 }
@@ -59,7 +59,7 @@ func (p *protections) noteMissing(edits ...Edit) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, e := range edits {
-		p.coming = without(p.coming, e.Title)
+		p.noteOutcome(e)
 		if e.Protects && !slices.Contains(p.missing, e.Title) {
 			p.missing = append(p.missing, e.Title)
 		}
@@ -83,13 +83,16 @@ func (p *protections) noteLive(edits []Edit) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, e := range edits {
-		p.coming = without(p.coming, e.Title)
-		p.missing = without(p.missing, e.Title)
+		p.noteOutcome(e)
+		p.missing = slices.DeleteFunc(p.missing, func(title string) bool { return title == e.Title })
 	}
 }
 
-func without(titles []string, title string) []string {
-	return slices.DeleteFunc(titles, func(t string) bool { return t == title })
+// noteOutcome ends the wait for e. It is called with the lock held.
+func (p *protections) noteOutcome(e Edit) {
+	if mayProtect(e) { // a removal has the same title as the resource that takes over its name
+		p.coming = slices.DeleteFunc(p.coming, func(title string) bool { return title == e.Title })
+	}
 }
 
 // checkExposure returns an error if one of the edits may need a protection that is missing.

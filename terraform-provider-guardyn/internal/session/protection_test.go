@@ -48,11 +48,13 @@ func TestBackendsAreNotPublishedWithoutAProtection(t *testing.T) {
 func TestSiteWaitsForRulesThatTerraformHasStarted(t *testing.T) {
 	for name, c := range map[string]struct {
 		rules     string // empty if Terraform never applies them
+		replaces  bool   // another resource gives up the same name
 		published bool
 	}{
-		"they are refused":   {invalid, false},
-		"they are published": {"v", true},
-		"they never come":    {"", true},
+		"they are refused":    {invalid, false, false},
+		"they are published":  {"v", false, true},
+		"they never come":     {"", false, true},
+		"they replace others": {invalid, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -66,6 +68,11 @@ func TestSiteWaitsForRulesThatTerraformHasStarted(t *testing.T) {
 
 				var late sync.WaitGroup
 				defer late.Wait()
+				if c.replaces {
+					old := removal("rules")
+					old.Title = rules.Title
+					late.Go(func() { _, _ = z.Publish(t.Context(), old) })
+				}
 				if c.rules != "" {
 					late.Go(func() {
 						time.Sleep(3 * time.Second)
