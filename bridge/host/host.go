@@ -235,6 +235,7 @@ func (h *Host) observe(ctx context.Context, o source.Observation) error {
 		h.want = nil // do not propose a document that the source no longer returns
 	}
 	h.mu.Unlock()
+	h.noteText()
 	return h.act(ctx, s)
 }
 

@@ -42,6 +42,8 @@ type revision struct {
 	MadeDurable bool `json:"made_durable,omitzero"`
 }
 
+func (r revision) isNormalForm() bool { return r.Digest == document.DigestOf([]byte(r.Text)) }
+
 // parseRevision parses a document that has run before. It may omit what only a new one must state.
 func (h *Host) parseRevision(r revision) (*document.Document, error) {
 	d, warnings, err := document.ParseStored([]byte(r.Text), h.cfg.Process)
@@ -89,13 +91,6 @@ func (h *Host) loadRevisions() {
 // noteFinal records a document, given in normal form, that no trial can revert any more.
 func (h *Host) noteFinal(canonical []byte) {
 	final := revision{Digest: document.DigestOf(canonical), Text: string(canonical), At: h.cfg.Now()}
-	h.mu.Lock()
-	seen := h.seen
-	h.mu.Unlock()
-	isOfSource := seen.doc != nil && seen.doc.HasDigest(final.Digest)
-	if isOfSource && utf8.Valid(seen.Stored.Body) {
-		final.Text = string(seen.Stored.Body)
-	}
 	h.revisions.update(func(r *revisions) {
 		if r.Current.Digest == final.Digest {
 			return
@@ -109,6 +104,23 @@ func (h *Host) noteFinal(canonical []byte) {
 			r.Undone = undone{}
 		}
 	})
+	h.noteText()
+}
+
+// noteText replaces the normal form of the current document with the source's text of it. A member
+// can confirm a document before or after it has read that text.
+func (h *Host) noteText() {
+	h.mu.Lock()
+	seen := h.seen
+	h.mu.Unlock()
+	if seen.doc == nil || !utf8.Valid(seen.Stored.Body) {
+		return
+	}
+	h.revisions.update(func(r *revisions) {
+		if r.Current.isNormalForm() && seen.doc.HasDigest(r.Current.Digest) {
+			r.Current.Text = string(seen.Stored.Body)
+		}
+	})
 }
 
 // adoptsDefault reports whether next, a normal form, only makes sessions durable for which last does not
@@ -118,7 +130,7 @@ func (h *Host) adoptsDefault(last revision, next []byte) bool {
 	if err != nil { // there is none yet
 		return false
 	}
-	if authored := last.Digest != document.DigestOf([]byte(last.Text)); authored {
+	if !last.isNormalForm() {
 		return from.Digest() == document.DigestOf(next)
 	}
 	// The normal form does not show whether the author stated clean_start.

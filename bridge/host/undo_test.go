@@ -162,3 +162,24 @@ func TestUndoBesideADeadMember(t *testing.T) {
 		w.undoes(a, text(4, windowed, "s"), w.members...)
 	})
 }
+
+// A member can confirm a change before its next poll of a shared source shows the text.
+func TestUndoThroughAnotherMemberKeepsTheText(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		a, b := w.members[0], w.members[1]
+		b.cfg.Poll = 7 * poll
+		w.home.write(text(1, coordinated, "s"))
+		w.start()
+		w.run(1, time.Minute, w.members...)
+		for _, next := range []string{text(2, coordinated, "s", "right") + "# why\n", text(3, coordinated, "s", "wrong")} {
+			w.rest(time.Minute)
+			stored, _ := w.home.Read(w.t.Context())
+			if _, err := a.host.Put(w.t.Context(), []byte(next), host.PutOptions{IfVersion: &stored.Version}); err != nil {
+				w.t.Fatal(err)
+			}
+		}
+		w.rest(time.Minute)
+
+		w.undoes(b, text(4, coordinated, "s", "right")+"# why\n", w.members...)
+	})
+}
