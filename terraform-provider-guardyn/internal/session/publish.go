@@ -123,7 +123,7 @@ func adviseOnOrder(a attempt, refusal error) string {
 		return "\n\nThese resources hand over a name, so they share one change: " + strings.Join(titles, ", ")
 	case lacksPartner(a.edits, refusal):
 		return "\n\nIf this apply hands the name from one resource to another, Terraform did not start both in time. " +
-			"Use a moved block, or a higher -parallelism"
+			"Use a moved block, or a higher -parallelism. If a list under count has shifted, use for_each"
 	case a.edits[0].Write == nil && hasProblem(refusal, "pool_unknown", "list_unknown", "function_unknown"):
 		return "\n\nTo rename an object that others refer to, add this to its resource:\n  lifecycle { create_before_destroy = true }"
 	}
