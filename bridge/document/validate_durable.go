@@ -67,7 +67,8 @@ func (d *Document) Restored(ranAs Digest, running *Document) *Document {
 	return d.RanAs(ranAs)
 }
 
-// MakesDurable reports whether a clean session of from is durable in to, and whether that is the only change.
+// MakesDurable compares two documents. It reports whether the change turns a clean session into a
+// durable one, and whether it does nothing else.
 func MakesDurable(from, to *Document) (makes, only bool) {
 	without := *to
 	without.Sessions = slices.Clone(to.Sessions)

@@ -62,8 +62,8 @@ func consider(c considered) (judgement, string) {
 	}
 	// The store remembers only two outcomes, so a member's own file must exceed every version that was tried.
 	used := usedVersion(c.head)
-	// If a text omits clean_start and its clean sessions are committed, only a new save makes them durable.
-	// In a shared source, that save could be an undo's, so Put proposes the change itself.
+	// After an upgrade, a document that omits clean_start keeps its clean sessions until an operator saves it
+	// again. In a shared source, an undo looks like such a save, so there only Put proposes the change.
 	staysClean := c.shared || c.atStart || want.Version == committed.Version
 	switch {
 	case !c.shared && want.Version < used && used == committed.Version:

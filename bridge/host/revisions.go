@@ -123,8 +123,8 @@ func (h *Host) noteText() {
 	})
 }
 
-// adoptsDefault reports whether next, a normal form, only makes sessions durable for which last does not
-// ask for clean ones. That is what an upgrade from release 0.9.0 does to a text that omits clean_start.
+// adoptsDefault reports whether the only change from last to next is the new default of clean_start.
+// Sessions that omit that field were clean in release 0.9.0, and are now durable. next is in normal form.
 func (h *Host) adoptsDefault(last revision, next []byte) bool {
 	from, err := h.parseRevision(last)
 	if err != nil { // there is none yet

@@ -107,7 +107,8 @@ type batcher struct {
 	upstream *batcher
 	// shifts, if set, reports whether edits may be part of a shifting list; see shift.go.
 	shifts func(context.Context, []Edit) bool
-	// protections, if set, knows the protecting edits that are about to come here. A batch that may need one waits.
+	// protections, if set, tracks the rules and sign-ins that Terraform is about to publish. A batch
+	// waits for them if it could otherwise leave a backend open.
 	protections *protections
 	// limit is Terraform's parallelism, unless it turns out to run more calls.
 	limit int
